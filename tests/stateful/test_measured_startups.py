@@ -26,13 +26,14 @@ def web(probes, proxy=None):
     return found
 
 
-def write_dump(folder, old, *others):
-    """The workload's pod was ready after 90 s."""
+def write_dump(folder, old, *others, desired=None):
+    """The workload's pod was ready after 90 s. ``desired`` is a workload to list instead."""
     pod = dumped_pod("web-5d-a", 90, old["spec"]["template"]["spec"]["containers"])
     pod["metadata"]["labels"]["app"] = "web"
     pod["metadata"]["namespace"] = "default"
     pod["spec"]["nodeName"] = "n1"
-    (folder / "dump.yaml").write_text(yaml.safe_dump_all([old, pod, service("web"), *others]))
+    objects = [desired or old, pod, service("web"), *others]
+    (folder / "dump.yaml").write_text(yaml.safe_dump_all(objects))
     return str(folder / "dump.yaml")
 
 
@@ -79,6 +80,26 @@ def test_a_test_with_instant_containers_warns_of_a_deadly_probe(tmp_path):
     machine = releasing(write_dump(tmp_path, web(READY), node("n1")), web(READY | LIVE))
     with pytest.warns(WeakPassWarning, match="the dump shows that web needs 90 s to start"):
         run_test(type("Instant", (machine,), {"vary": ()}))
+
+
+@pytest.mark.parametrize(
+    ("old", "durations", "is_slow"),
+    [(READY, {}, True), (READY, {"startup": 5}, False), (DELAYED, {}, False)],
+    ids=["measured", "declared", "initial delay"],
+)
+def test_a_plain_test_takes_a_measured_start_up(tank_simulation, tmp_path, old, durations, is_slow):
+    cluster = tank_simulation(write_dump(tmp_path, web(old), node("n1")), durations=durations)
+    cluster.kubectl.apply(workload("web", 2, {"readinessProbe": HTTP | {"initialDelaySeconds": 0}}))
+    cluster.run_for(80)
+    assert len(cluster.state.ready_pods("web")) == (1 if is_slow else 2)
+    cluster.run_for(20)
+    assert len(cluster.state.ready_pods("web")) == 2
+
+
+def test_a_new_probe_restarts_the_container_of_a_plain_test(tank_simulation, tmp_path):
+    cluster = tank_simulation(write_dump(tmp_path, web(READY), node("n1")))
+    cluster.kubectl.apply(web(READY | LIVE))
+    assert not cluster.kubectl.rollout_status("web", timeout=200)
 
 
 @pytest.mark.parametrize(

@@ -1,8 +1,9 @@
-"""Says how the durations of the workloads that a test applies or patches differ from its ranges."""
+"""Says where the probes that a test gives a workload do not fit the workload's durations."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
+from typing import Any
 
 from wavetank.manifests.inventory.startup_times import UNOBSERVED
 from wavetank.manifests.inventory.workloads import representative_pod
@@ -17,9 +18,13 @@ from wavetank.search.assumptions.durations import RUN, STARTUP, longest_startup,
 
 
 def _written_specs(plane: ControlPlane) -> Iterator[tuple[str, PodSpec]]:
-    """Yield the key and the pod spec of each workload that the run may have written."""
+    """Return the key and the pod spec of each workload that the run may have written."""
     patched = (plane.stored_object(each.kind, each.name) for each in plane.config.patches)
-    for obj in (*plane.config.edits, *filter(None, patched)):
+    return _specs_of((*plane.config.edits, *filter(None, patched)))
+
+
+def _specs_of(objects: Iterable[Any]) -> Iterator[tuple[str, PodSpec]]:
+    for obj in objects:
         if controller_of(obj) is None and (pod := representative_pod(obj)) is not None:
             yield key_of(obj), pod.spec
 
@@ -51,7 +56,8 @@ def describe_ignored_startups(space: AssumptionSpace, plane: ControlPlane) -> It
         return
     for key, spec in _written_specs(plane):
         possible = space.ranges.by_workload.get(key, {}).get(STARTUP)
-        if possible is None or possible.is_declared or key in space.ranges.scripted:
+        is_instant = possible is not None and not possible.is_declared and possible.least == 0
+        if not is_instant or key in space.ranges.scripted:
             continue
         measured = space.ranges.observed.get(key, UNOBSERVED).measured
         for container in containers_and_sidecars(spec):
@@ -59,5 +65,6 @@ def describe_ignored_startups(space: AssumptionSpace, plane: ControlPlane) -> It
             if any(limit < seconds for limit in startup_limits(container)):
                 yield (
                     f"the dump shows that {short_name(key)} needs {seconds} s to start, which its "
-                    "new probe does not allow, but it started at once; declare that in durations"
+                    "new probe does not allow, but this test starts it at once; add 'durations' "
+                    "to vary"
                 )

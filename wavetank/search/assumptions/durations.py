@@ -357,6 +357,7 @@ def duration_ranges(
 
     ``observed`` has the longest start-up that a dump shows for each workload. A plain test that
     declares any time has the usual creation and probe phase, since it cannot try their ranges.
+    For the same reason, it takes the whole of a measured start-up.
     """
     objects = (*(config.running or () if config.is_imported else config.objects), *config.edits)
     # Workloads of different kinds may have the same key, and then share their ranges.
@@ -385,10 +386,12 @@ def duration_ranges(
     overrides = {}
     for key, by_kind in sorted(workloads.items()):
         own: dict[str, Range] = {}
+        startup = observed.get(key, UNOBSERVED)
         for workload in by_kind.values():
-            startup = observed.get(key, UNOBSERVED)
             for name, possible in _default_ranges(config, workload, startup).items():
                 own[name] = max(possible, own.get(name, possible))
+        if is_plain and startup.measured and STARTUP in own:
+            own[STARTUP] = Range(own[STARTUP].most, own[STARTUP].most)
         pods = list(representative_pods(by_kind.values()))
         if any(declarations_of(config.behaviours, e, *all_containers(e.spec)) for e in pods):
             scripted.append(key)
