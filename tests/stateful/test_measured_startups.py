@@ -82,6 +82,15 @@ def test_a_test_with_instant_containers_warns_of_a_deadly_probe(tmp_path):
         run_test(type("Instant", (machine,), {"vary": ()}))
 
 
+@pytest.mark.parametrize("nodes", [[node("n1")], []], ids=["nodes", "no nodes"])
+def test_it_also_warns_if_the_manifests_have_that_probe(tmp_path, nodes):
+    dump = write_dump(tmp_path, web(READY), *nodes, desired=web(READY | LIVE))
+    options = {"vary": (), "release": None, "user_operations": ["rollout_restart"]}
+    with pytest.warns(WeakPassWarning) as caught:
+        run_test(type("Instant", (releasing(dump, None),), options))
+    assert any("web needs 90 s to start" in str(each.message) for each in caught)
+
+
 @pytest.mark.parametrize(
     ("old", "durations", "is_slow"),
     [(READY, {}, True), (READY, {"startup": 5}, False), (DELAYED, {}, False)],

@@ -54,7 +54,8 @@ def describe_ignored_startups(space: AssumptionSpace, plane: ControlPlane) -> It
     """Yield a warning for each measured start-up that a new probe ends, if no run has that time."""
     if DURATIONS in space.vary or not space.ranges.observed:
         return
-    for key, spec in _written_specs(plane):
+    initial = _specs_of((*plane.config.objects, *(plane.config.running or ())))
+    for key, spec in (*initial, *_written_specs(plane)):
         possible = space.ranges.by_workload.get(key, {}).get(STARTUP)
         is_instant = possible is not None and not possible.is_declared and possible.least == 0
         if not is_instant or key in space.ranges.scripted:
