@@ -92,6 +92,24 @@ def test_a_probe_that_a_rule_adds_gives_a_limit_or_cuts_the_range(app):
     assert limits_in(tight).startswith("web starts within 20 s")
 
 
+@pytest.mark.parametrize("leave", [pytest.skip, pytest.xfail])
+def test_a_rule_that_skips_beyond_a_limit_leaves_the_pass(app, leave):
+    @rule()
+    def release(self):
+        self.kubectl.rollout_restart("web")
+        if not self.kubectl.rollout_status("web", timeout=60):
+            leave("the rollout is stuck")
+        assert self.state.ready_pods("web")
+
+    options = {"user_operations": [], "max_user_operations": None, "durations": {"shutdown": 0}}
+    machine = restarted(app, workload("web", 1, READY | LIVE), release=release, **options)
+    try:
+        summary = run_test(machine, is_brief=True)
+    except (pytest.skip.Exception, pytest.xfail.Exception):
+        pytest.fail("a run beyond the assumed start-up has changed the verdict")
+    assert " held " in summary
+
+
 def test_only_margins_bisect_a_limit_that_no_probe_explains(app):
     def machine(margins=False, **durations):
         probe = {"livenessProbe": HTTP | {"initialDelaySeconds": 100}}

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import warnings
 from contextlib import suppress
+from unittest import SkipTest
 
 from hypothesis import settings
 
@@ -22,7 +23,8 @@ from wavetank.stateful.support.pass_warnings import causes_of
 def add_limits(test: MachineTest, wanted: settings) -> None:
     """Find the limits of a test that varies durations.
 
-    These runs are outside the test's assumptions, so they add no warning and no count.
+    These runs are outside the test's assumptions, so they add no warning and no count, and a rule
+    that skips the test in one of them only ends the search.
     """
     setup = test.setup()
     totals = totals_of(test.machine, setup)
@@ -30,8 +32,11 @@ def add_limits(test: MachineTest, wanted: settings) -> None:
         return
     if DURATIONS not in setup.assumptions.vary:
         return
+    import pytest  # slow to import, and a replay does not need it
+
+    skips = SkipTest, pytest.skip.Exception, pytest.xfail.Exception
     causes = set(causes_of(test.machine))
-    with warnings.catch_warnings(action="ignore"), suppress(OutsideSlice):
+    with warnings.catch_warnings(action="ignore"), suppress(OutsideSlice, *skips):
         client = MachineClient(new_template_machine(test.machine), wanted)
         with client.setups.reduced(totals.passed_slice):
             for limit in LimitSearch(client, totals.timelines).find(bisects=test.wants_margins):
