@@ -338,5 +338,7 @@ def _words_of(text: str) -> Iterator[str]:
 def _spellings(text: str) -> Iterator[str]:
     data = text.encode(errors="replace")
     lines = unindented(text)
-    yield from (lines, json.dumps(text)[1:-1], repr(text)[1:-1], lines.replace("'", "''"))
+    escaped = json.dumps(text)[1:-1]
+    yield from (lines, escaped, repr(text)[1:-1], lines.replace("'", "''"))
+    yield json.dumps(escaped)[1:-1]  # the summary of a patch quotes a JSON document as a string
     yield from (quote(data, safe=""), quote_plus(data), b64encode(data).decode().rstrip("="))

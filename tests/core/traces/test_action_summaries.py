@@ -1,5 +1,6 @@
 """A request that repeats a Secret's value leaves it in no trace, wherever its summary is cut."""
 
+import json
 from pathlib import Path
 from textwrap import dedent
 
@@ -10,6 +11,7 @@ from tests.core.traces.test_secret_copies import pods_after, trace_of
 from tests.core.variants.shared_starts import shared_starts  # noqa: F401
 from tests.report.explanation.scenarios import resource, service, workload
 from tests.support.apart import PRELOAD_FILTER, run_pytest_in_fork
+from wavetank.core.support.secret_texts import hide_in_message
 from wavetank.core.traces.trace_file import dump_trace, load_trace
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
@@ -68,6 +70,17 @@ def test_patches_hide_a_value_before_at_and_after_the_cut(tank_simulation):
     text = dump_trace(trace)
     assert " MA" not in text
     assert pods_after(load_trace(text, "trace")) == pods_after(trace)
+
+
+def test_a_step_hides_a_value_that_is_escaped_twice(tank_simulation):
+    password = 'MARKER-"quoted"-Zq8x41'
+    secret = resource("v1", "Secret", "cache", stringData={"password": password})
+    Path("cache.yaml").write_text(yaml.safe_dump(secret))
+    cluster = tank_simulation(["app.yaml", "cache.yaml"], check_model=False)
+    cluster.kubectl.patch("configmap/settings", {"data": {"url": json.dumps([password])}})
+    step = trace_of(cluster).actions[0]
+    assert "MARKER" in step.summary
+    assert "MARKER" not in hide_in_message(step.summary)
 
 
 def test_an_applied_model_object_hides_a_value(tank_simulation):
