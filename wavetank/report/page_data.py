@@ -36,8 +36,7 @@ from wavetank.report.relevance import EvidenceMatcher, order_lanes
 from wavetank.report.row_table import RowTable
 from wavetank.report.settings import describe_config, summarize_config
 from wavetank.report.step_text import describe_recovery_phase
-from wavetank.report.terminal import describe_verdict as describe_verdict
-from wavetank.report.terminal import evidence_with_claim
+from wavetank.report.terminal import describe_verdict, evidence_with_claim
 from wavetank.report.timeline import DELIVERY_STATUS_TEXT, Step, Timeline
 from wavetank.report.timeline import LAST_ROUNDS_SHOWN as LAST_ROUNDS_SHOWN
 

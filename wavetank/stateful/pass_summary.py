@@ -151,7 +151,9 @@ def _details(totals: MachineTotals, is_verbose: bool) -> Iterator[str]:
         sequences = (
             f"{format_count(totals.sequences, 'sequence')} of your rules with no added fault"
         )
-        yield with_brief(f"among the random runs: {sequences}", f"sampled: {sequences}")
+        yield with_brief(
+            f"among the random runs: {sequences}", f"sampled: {sequences} (among the random runs)"
+        )
     if only_random := [name for name in totals.unplayed if totals.calls[name]]:
         yield with_brief(
             f"called only in random runs: {', '.join(only_random)}",

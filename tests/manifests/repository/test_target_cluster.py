@@ -199,7 +199,8 @@ def test_a_failure_for_a_stated_cluster_has_a_patch_and_replays(helm, wavetank):
     write(PICKY | templates | {"test_app.py": FAILING_TEST})
     result = run_pytest_in_fork(Path.cwd(), "--tank-fix-seconds=3600")
     result.assert_outcomes(failed=1)
-    assert result.stdout.str().count("follows 1.36") == 1
+    report = result.stdout.str().partition("short test summary")[0]  # in CI, that repeats it
+    assert report.count("follows 1.36") == 1
     assert "preStop" in Path("traces/fixes.patch").read_text()
     (trace,) = Path("traces").absolute().rglob("*.json")
     done = wavetank("replay", str(trace))
