@@ -231,6 +231,8 @@ def test_a_stored_request_with_a_bad_value_is_not_enabled():
     assert replay(load_trace(json.dumps(stored), "trace.json")).outcome == "holds"
 
     next(each for each in stored["actions"] if "request" in each)["request"]["value"] = []
+    assert replay(load_trace(json.dumps(stored), "trace.json")).skipped
+    stored["digests"] = []  # with them, a repair of the model may have removed the step
     result = replay(load_trace(json.dumps(stored), "trace.json"))
     assert result.outcome == "not_enabled"
     assert "expected a string" in result.why

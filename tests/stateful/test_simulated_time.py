@@ -161,7 +161,7 @@ def test_time_waits_for_healthy_components_in_random_runs(app):
     machine.max_disturbances = 0
     run_test(machine, examples=25, stateful_step_count=20)
     machine.fair_time = False
-    trace = counterexample(machine, examples=100, stateful_step_count=20)
+    trace = counterexample(machine, examples=150, stateful_step_count=20)  # 50 are sequences
     assert {"PassTime", "PassUntilDue"}.intersection(action_type_names(trace))
 
 
