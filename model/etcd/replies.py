@@ -19,5 +19,5 @@ class ReplyHeader:
         """Whether the request's outcome is unknown, which it never is once it has a response."""
         return False
 
-    def __bool__(self) -> Literal[True]:  # lets a type checker tell a response from an error
+    def __bool__(self) -> Literal[True]:  # lets a type checker rule out an error
         return True

@@ -175,7 +175,7 @@ class EtcdClient:
     ) -> TxnReply | EtcdError:
         """Run ``success`` if all ``compares`` hold, and otherwise ``failure``, atomically.
 
-        The response is true in both cases, and its ``succeeded`` tells them apart.
+        The response is true in both cases, and its ``succeeded`` distinguishes them.
         """
         return self._send("txn", _transaction(compares, success, failure), TxnReply)
 
@@ -303,7 +303,7 @@ class EtcdWatch:
         self._number = number
         self._polled = 0
 
-    def __bool__(self) -> Literal[True]:  # lets a type checker tell it from an error
+    def __bool__(self) -> Literal[True]:  # lets a type checker rule out an error
         return True
 
     def __repr__(self) -> str:

@@ -1,4 +1,4 @@
-"""After a reference check has failed, goes on without it, to tell a bug from a change of design.
+"""After a reference check has failed, goes on without it, to separate bugs from design changes.
 
 A reference check fails at the first step that differs from upstream's algorithm, which is before
 that step has had any consequence.

@@ -7,7 +7,7 @@ from hypothesis._settings import default as stock_settings
 
 
 def for_machine(chosen: settings) -> settings:
-    """Return the settings without health checks, and without a deadline that nobody has chosen.
+    """Return the settings without health checks, and without Hypothesis's default deadline.
 
     ``settings(max_examples=10)`` inherits the very object that is Hypothesis's default deadline,
     whereas ``deadline=200`` makes an equal one.
