@@ -82,13 +82,13 @@ def terminate_deleted_pod(
 ) -> Program[Effect, Any, Reconciled | None]:
     """Terminate a deleted pod gracefully by the deadline ``until``, then delete its object.
 
-    If the pod has finalizers, its terminal status is written first.
+    Its terminal status is written first (``canBeDeleted`` in pkg/kubelet/status/status_manager.go).
     """
     uid, deletion_grace = pod.metadata.uid, pod.metadata.deletion_grace_period_seconds
     grace = pod.spec.termination_grace_period_seconds if deletion_grace is None else deletion_grace
     machine: Machine = yield InspectMachine()
     sandbox = machine.pods.get(uid)
-    needs_status = bool(pod.metadata.finalizers)
+    needs_status = True
     if sandbox is not None and not sandbox.containers:  # rejected, and already reported
         yield KillPod(uid)
         sandbox = None
@@ -101,7 +101,7 @@ def terminate_deleted_pod(
         if isinstance(stopped, Reconciled):
             return stopped
         sandbox = stopped
-    elif needs_status:  # it may be reported already, with the cache lagging
+    else:  # it may be reported already, with the cache lagging
         live: Response = yield Get(Pod.kind, key_of(pod))
         if not live.ok:
             return None

@@ -121,14 +121,19 @@ def test_termination_waits_for_the_containers_then_confirms_by_uid():
     assert not any(isinstance(write, Delete) for write in reported.writes)
     sandbox = evolve(reported.machine.pods["uid-0001"], state="stopped")
     done = sync_pod(going, reported.machine.with_pod(sandbox), 9)
-    assert done.writes == (Delete("Pod", KEY, uid="uid-0001", grace_period_seconds=0),)
+    last_report, removal = done.writes
+    assert last_report.obj.status.phase == "Failed"
+    assert not last_report.obj.status.ready
+    assert removal == Delete("Pod", KEY, uid="uid-0001", grace_period_seconds=0)
     assert done.machine.pods == FrozenMap()
 
 
 def test_at_the_end_of_the_grace_period_containers_are_killed():
     done = sync_pod(pod(deletion_timestamp=30), machine_running(pod()), 30)
     assert isinstance(done.observed[0], PodStopped)
-    assert isinstance(done.writes[0], Delete)
+    last_report, removal = done.writes
+    assert last_report.obj.status.container_statuses[0].state.terminated.exit_code == 137
+    assert isinstance(removal, Delete)
 
 
 def test_a_pod_whose_object_is_gone_is_stopped():
