@@ -7,8 +7,8 @@ becomes Unknown and its pods are marked not ready. It gets a NoSchedule taint an
 zone (``zones.py``), a NoExecute taint (``taint_eviction.py``).
 
 If every zone is down, the controller assumes that the control plane is partitioned and evicts
-nothing (kubernetes/kubernetes#28832). It syncs every five seconds and whenever a node changes.
-Failed writes are left to the next sync.
+nothing (kubernetes/kubernetes#28832). It syncs every five seconds, whenever a node changes, and
+when a toleration begins or ends. Failed writes are left to the next sync.
 """
 
 from __future__ import annotations
@@ -33,8 +33,10 @@ from wavetank.model.controllers.taint_eviction import (
     NOT_READY_TAINT_KEY,
     UNREACHABLE_TAINT_KEY,
     ScheduledEvictions,
+    changes_eviction_timer,
     due_eviction_keys,
     schedule_evictions,
+    seconds_until_evictions,
     with_disruption_target,
 )
 from wavetank.model.controllers.zones import (
@@ -159,7 +161,7 @@ def reconcile(view: View, key: str) -> Reconciling:
         writes.append(pod_delete_request(each))
     for write in writes:  # noqa: UP028, a list iterator has no send()
         yield write
-    return Reconciled(NODE_MONITOR_PERIOD)
+    return Reconciled(min((NODE_MONITOR_PERIOD, *seconds_until_evictions(evictions, now))))
 
 
 def observe_heartbeats(
@@ -302,6 +304,8 @@ def desired_node_taints(
 
 
 def _keys_for_event(view: View, event: WatchEvent) -> tuple[str, ...]:
+    if event.kind == Pod.kind and changes_eviction_timer(view, event):
+        return (MONITOR_QUEUE_KEY,)
     return (MONITOR_QUEUE_KEY,) if event.kind == "Node" else ()
 
 

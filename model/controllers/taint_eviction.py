@@ -16,6 +16,7 @@ from wavetank.model.api.pod import Pod, PodStatus
 from wavetank.model.api.selectors import Taint, tolerates
 from wavetank.model.apiserver.admission.tolerations import DEFAULT_TOLERATION_SECONDS
 from wavetank.model.apiserver.updates import with_pod_condition
+from wavetank.model.client.controller import WatchEvent
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
@@ -93,6 +94,23 @@ def schedule_evictions(
 def due_eviction_keys(evictions: ScheduledEvictions, now: int) -> tuple[ObjectKey, ...]:
     """Return the keys of the pods whose eviction is due."""
     return tuple(key for key, each in evictions.items() if now - each.since >= each.after)
+
+
+def seconds_until_evictions(evictions: ScheduledEvictions, now: int) -> list[int]:
+    """Return the seconds until each eviction that is not due yet."""
+    waits = (each.since + each.after - now for each in evictions.values())
+    return [wait for wait in waits if wait > 0]
+
+
+def changes_eviction_timer(view: View, event: WatchEvent) -> bool:
+    """Return whether a pod's event may start or cancel its timer (``PodUpdated``)."""
+    spec = event.obj.spec
+    if event.old is not None and event.old.metadata.uid == event.obj.metadata.uid:
+        old = event.old.spec
+        if old.node_name == spec.node_name and old.tolerations == spec.tolerations:
+            return False
+    node = view.get(Node, spec.node_name)
+    return node is not None and any(taint.effect == "NoExecute" for taint in node.spec.taints)
 
 
 def with_disruption_target(status: PodStatus, reason: str, now: int) -> PodStatus:

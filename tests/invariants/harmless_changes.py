@@ -151,7 +151,7 @@ add_harmless_change(
 add_harmless_change(
     "slower-node-monitor",
     "unreachable taint_eviction",
-    ("controllers.node_lifecycle:reconcile", "Reconciled(NODE_MONITOR_PERIOD)", "Reconciled(12)"),
+    ("controllers.node_lifecycle:reconcile", "NODE_MONITOR_PERIOD", "12"),
 )
 add_harmless_change(
     "slower-autoscaler",

@@ -18,6 +18,7 @@ from wavetank.invariants.kube.oracle.missed_events import MissedKeys, missed_wak
 from wavetank.invariants.kube.oracle.names import MIN_SERVER_ERROR_CODE
 from wavetank.invariants.kube.oracle.state import has_rare_operations
 from wavetank.invariants.selection import selector_matches
+from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import Service
 from wavetank.model.apiserver.requests import Delete, Finalize, Request, UpdateStatus
@@ -162,17 +163,32 @@ SYNC_PERIODS = {
 @history(
     "kube",
     source="--node-monitor-period; podgc: gcCheckPeriod; RepairServicesInterval",
-    sees=(ReconcileRan,),
+    sees=(ReconcileBegan, ReconcileRan),
     by=tuple(SYNC_PERIODS),
 )
-def periodic_controller_keeps_sync_period(nothing: None, seen: ReconcileRan) -> Iterator[str]:
-    """A periodic controller syncs again after its period, or immediately after a failure."""
+def periodic_controller_keeps_sync_period(
+    may_evict: bool | None, seen: ReconcileBegan | ReconcileRan
+) -> Generator[str, None, bool | None]:
+    """A periodic controller syncs again after its period, or immediately after a failure.
+
+    The node lifecycle controller may sync earlier while a node has a NoExecute taint, because a
+    toleration can end at any second.
+    """
+    is_node_monitor = seen.process == "node-lifecycle-controller"
+    if isinstance(seen, ReconcileBegan):
+        if not is_node_monitor:
+            return may_evict
+        taints = (taint for node in seen.view.list(Node) for taint in node.spec.taints)
+        return any(taint.effect == "NoExecute" for taint in taints) or None
     period = SYNC_PERIODS.get(seen.process)
-    if period is not None and seen.requeue_after not in (None, 0, period):
+    if period is None or seen.requeue_after in (None, 0, period):
+        return may_evict
+    if not (is_node_monitor and may_evict and seen.requeue_after in range(period)):
         yield (
             f"{seen.sentence()}, and requeues after {seen.requeue_after} s; its sync period is "
             f"{period} s"
         )
+    return may_evict
 
 
 POD_SELECTING_KINDS = {
