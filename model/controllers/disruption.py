@@ -10,7 +10,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from wavetank.model.api.custom_resources import CustomResourceDefinition
 from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS
+from wavetank.model.api.kinds import owner_reference_kind
 from wavetank.model.api.meta import OwnerReference, controller_of, is_deleting
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import (
@@ -21,7 +23,9 @@ from wavetank.model.api.policy import (
 from wavetank.model.api.times import format_time
 from wavetank.model.api.untyped_fields import enumerate_list_field
 from wavetank.model.api.workloads import Deployment, ReplicaSet
-from wavetank.model.apiserver.requests import Get, Response
+from wavetank.model.apiserver.custom_resources import custom_kind_in
+from wavetank.model.apiserver.requests import Get, List, Response
+from wavetank.model.apiserver.scaling import scale_state_of
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.effects import (
     Effect,
@@ -45,6 +49,9 @@ from wavetank.model.semantic_types import ProcessName, Uid
 
 NO_CONTROLLER_UID = Uid("")
 """Placeholder controller UID for unmanaged pods."""
+
+WORKLOAD_GROUPS = ("apps/", "extensions/")
+"""An owner in one of these API groups is built in, whatever its version (``verifyGroupKind``)."""
 
 
 @program
@@ -149,6 +156,9 @@ def _controller_scale(
     If the Deployment is gone, use the ReplicaSet's own. The real controller reads workloads from
     caches, which cannot fail, so a failed read is returned here for the caller to retry.
     """
+    is_workload = owner.api_version.startswith(WORKLOAD_GROUPS)
+    if not is_workload and owner_reference_kind(owner) != owner.kind:
+        return (yield from _custom_scale(namespace, owner))
     own_scale = None
     if owner.kind == ReplicaSet.kind:
         rs = view.get(ReplicaSet, f"{namespace}/{owner.name}")
@@ -162,6 +172,23 @@ def _controller_scale(
     if not response.ok or response.obj.metadata.uid != owner.uid:
         return response if is_error_except_not_found(response) else own_scale
     replicas = getattr(getattr(response.obj, "spec", None), "replicas", None)
+    return None if replicas is None else (owner.uid, replicas)
+
+
+def _custom_scale(
+    namespace: str, owner: OwnerReference
+) -> Program[Effect, Any, tuple[Uid, int] | Response | None]:
+    """Read a custom owner's ``scale`` subresource, if its kind has one (``getScaleController``)."""
+    listed: Response = yield List(CustomResourceDefinition.kind)
+    if not listed.ok:
+        return listed
+    kind = custom_kind_in((each.value for each in listed.obj), owner_reference_kind(owner))
+    if kind is None or "scale" not in kind.subresources:
+        return None
+    response: Response = yield Get(kind.name, f"{namespace}/{owner.name}")
+    if not response.ok or response.obj.metadata.uid != owner.uid:
+        return response if is_error_except_not_found(response) else None
+    replicas = scale_state_of(response.obj, kind.schema).wanted
     return None if replicas is None else (owner.uid, replicas)
 
 

@@ -27,11 +27,12 @@ from wavetank.invariants.reference.oracle.monitors import applied_to, object_sen
 from wavetank.invariants.selection import selector_matches
 from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
+from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.api.workloads import ReplicaSet
-from wavetank.model.apiserver.requests import Get, UpdateStatus
+from wavetank.model.apiserver.requests import Get, List, Response, UpdateStatus
 from wavetank.model.client.observed import Answered, Asked, ReconcileBegan, ReconcileRan
 from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import ControlPlane
@@ -111,11 +112,35 @@ def _find_sync_error(budget: PodDisruptionBudget, cached: PodDisruptionBudget, v
 
 
 ScaleReads = tuple[tuple[str, int, str, int | None], ...]
-"""The scale reads of the current sync: (kind and key, status code, UID, replicas)."""
+"""The scale reads of the current sync: (kind and key, status code, UID, replicas).
+
+The list of definitions adds, for each custom kind, (kind, status code, specReplicasPath, None).
+"""
 
 
 SyncReadsByProcess = FrozenMap[str, tuple[View, ScaleReads]]
 """The view and the reads of each process's current sync, until it writes or a read fails."""
+
+
+def _scale_paths(listed: Response) -> Iterator[tuple[str, int, str, None]]:
+    """Yield the reads that a list of CustomResourceDefinitions stands for."""
+    if not listed.ok:
+        yield "", listed.code, "", None
+        return
+    for spec in (each.value.spec for each in listed.obj):
+        served = (version for version in spec.versions if version.served)
+        for version in sorted(served, key=lambda each: not each.storage)[:1]:
+            path = version.subresources.get("scale", {}).get("specReplicasPath", "")
+            yield f"{spec.names.kind}.{spec.group}", listed.code, path, None
+
+
+def _custom_replica_count(obj: CustomResource, reads: ScaleReads) -> int | None:
+    """Return the number at the specReplicasPath of a custom object's definition, or None."""
+    path = next((path for name, _, path, _ in reversed(reads) if name == obj.kind), "")
+    value: Any = obj.spec
+    for name in path.split(".")[2:]:
+        value = value.get(name) if isinstance(value, FrozenMap) else None
+    return value if isinstance(value, int) else None
 
 
 def _workload_replica_counts(
@@ -189,12 +214,16 @@ def pdb_expected_pods_sums_desired_replicas(
     view, reads = syncs[name]
     if isinstance(seen, Answered):
         request, response = seen.request, seen.response
+        if isinstance(request, List):
+            return syncs.set(name, (view, (*reads, *_scale_paths(response))))
         if not isinstance(request, Get):
             return syncs
         found = response.obj if response.ok else None
         size = getattr(getattr(found, "spec", None), "replicas", None)
+        if isinstance(found, CustomResource):
+            size = _custom_replica_count(found, reads)
         uid = "" if found is None else found.metadata.uid
-        answer = f"{request.kind} {request.key}", response.code, uid, size
+        answer = f"{request.kind.partition('.')[0]} {request.key}", response.code, uid, size
         return syncs.set(name, (view, (*reads, answer)))
     if isinstance(seen, Asked):
         budget, connective = getattr(seen.request, "obj", None), " with"
