@@ -15,6 +15,7 @@ from attrs import field
 from wavetank.model.apiserver.requests import Request, Response
 from wavetank.model.client.election_state import ElectionState
 from wavetank.model.digest import digest
+from wavetank.model.evolve import evolve
 from wavetank.model.interface import Observation
 from wavetank.model.machines.commands import MachineCommand
 from wavetank.model.program import Program
@@ -97,12 +98,16 @@ class Reconciled:
     - ``is_rate_limited``: the requeue goes through the work queue's rate limiter, as with
       ``AddRateLimited``. A built-in controller then backs off. Any other retries at once.
     - ``is_muted``: the timer enqueues nothing. It only marks an instant that a run can advance to.
+    - ``max_backoff``: seconds after which another timer of the key ends the back-off, or None.
     """
 
     requeue_after: int | None = None
     note: str = ""
     is_rate_limited: bool = field(default=False, eq=False, repr=False, metadata={"digest": False})
     is_muted: bool = field(default=False, repr=False, kw_only=True, metadata={"digest": False})
+    max_backoff: int | None = field(
+        default=None, repr=False, kw_only=True, metadata={"digest": False}
+    )
 
 
 Reconciling: TypeAlias = Program[Effect, Any, Reconciled | None]
@@ -120,6 +125,17 @@ def try_again(note: str = "") -> Reconciled:
 def requeue_after_error(answer: Response) -> Reconciled:
     """Return the result of a reconcile that failed with this error response."""
     return try_again(f"{answer.reason}: {answer.message}")
+
+
+def with_availability_timer(retry: Reconciled, min_ready_seconds: int, gained: int) -> Reconciled:
+    """Return the result of a workload's failed sync that has found ``gained`` more pods ready.
+
+    The event of a pod that becomes ready starts a timer of ``minReadySeconds`` (``updatePod``). The
+    work queue keeps the earlier of that timer and the back-off.
+    """
+    if min_ready_seconds and gained > 0:
+        return evolve(retry, max_backoff=min_ready_seconds)
+    return retry
 
 
 def is_error_except_not_found(answer: Response) -> bool:

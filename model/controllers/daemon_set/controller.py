@@ -31,6 +31,7 @@ from wavetank.model.client.effects import (
     Reconciling,
     Remember,
     requeue_after_error,
+    with_availability_timer,
 )
 from wavetank.model.client.flags import COUNTED_DELETIONS_FLAG
 from wavetank.model.client.view import View
@@ -149,7 +150,9 @@ def reconcile(view: View, key: str) -> Reconciling:
         failed = failed if response.ok else response
     failed = failed or cleanup_failure
     if failed is not None:
-        return requeue_after_error(failed)
+        gained = status.number_ready - owner.status.number_ready
+        retry = requeue_after_error(failed)
+        return with_availability_timer(retry, owner.spec.min_ready_seconds, gained)
     seconds = owner.spec.min_ready_seconds
     until_available = seconds_until_available(
         _pods_with_availability_timer(pods, seconds), seconds, view.now

@@ -27,6 +27,7 @@ from wavetank.model.client.effects import (
     Reconciling,
     Remember,
     requeue_after_error,
+    with_availability_timer,
 )
 from wavetank.model.client.flags import NO_MAX_UNAVAILABLE_FLAG
 from wavetank.model.client.view import View
@@ -152,7 +153,9 @@ def _sync_stateful_set(
     if (limit := owner.spec.revision_history_limit) >= 0:  # a negative limit keeps all revisions
         failed = (yield from truncate_history(view, versions, limit, live)) or failed
     if failed is not None and not failed.ok:
-        return requeue_after_error(failed)
+        gained = status.ready_replicas - owner.status.ready_replicas
+        retry = requeue_after_error(failed)
+        return with_availability_timer(retry, owner.spec.min_ready_seconds, gained)
     wait = seconds_until_available(pods, owner.spec.min_ready_seconds, view.now)
     if polls and (wait or status.available_replicas != owner.spec.replicas):
         wait = yield from _min_ready_requeue_delay(owner.spec.min_ready_seconds, key, view.now)
