@@ -57,12 +57,12 @@ def explain_permanent_block(budget: PodDisruptionBudget, uncounted: str) -> tupl
 
 def budgets_of(plane: ControlPlane, pod: Pod) -> list[PodDisruptionBudget]:
     """Return the budgets that select a pod."""
-    return [
-        each
-        for each in plane.stored_objects(PodDisruptionBudget.kind)
-        if each.metadata.namespace == pod.metadata.namespace
-        and matches(each.spec.selector, pod.metadata.labels)
-    ]
+    return [each for each in plane.stored_objects(PodDisruptionBudget.kind) if _selects(each, pod)]
+
+
+def _selects(budget: PodDisruptionBudget, pod: Pod) -> bool:
+    is_neighbour = budget.metadata.namespace == pod.metadata.namespace
+    return is_neighbour and matches(budget.spec.selector, pod.metadata.labels)
 
 
 def drain_of(history: History, node: str) -> Action | None:
@@ -117,12 +117,27 @@ def explain_allowed_eviction(plane: ControlPlane, pod: Pod) -> Cause:
         text = f"no PodDisruptionBudget selects the pods of {display_name(workload)}"
         return Cause(kind=CauseKind.NO_BUDGET, text=text, workload=workload)
     budget = budgets[0]
-    text = (
-        f"{display_name(kind_and_key_of(budget))} allowed that: {describe_limit(budget, '=')} "
-        f"keeps {budget.status.desired_healthy} of {budget.status.expected_pods} pods Ready"
-    )
+    name = display_name(kind_and_key_of(budget))
+    status = budget.status
+    limit = describe_limit(budget, "=")
+    rule = f"{limit} keeps {status.desired_healthy} of {status.expected_pods} pods Ready"
+    left = _count_other_healthy_pods(plane, budget, pod)
+    if pod.status.ready and left < status.desired_healthy:
+        text = f"{name} allowed that because its status was stale: {rule}, but only {left} remained"
+    else:
+        text = f"{name} allowed that: {rule}"
     field = _limit_field(budget)
     return object_cause(CauseKind.WEAK_BUDGET, plane, budget, text, field, workload=workload)
+
+
+def _count_other_healthy_pods(plane: ControlPlane, budget: PodDisruptionBudget, pod: Pod) -> int:
+    """Return how many pods besides ``pod`` an up-to-date status would count as healthy."""
+    evicted = {pod.metadata.name, *budget.status.disrupted_pods}
+    return sum(
+        each.status.ready and not is_deleting(each) and each.metadata.name not in evicted
+        for each in plane.stored_objects(Pod.kind)
+        if _selects(budget, each)
+    )
 
 
 def _limit_field(budget: PodDisruptionBudget) -> str:
