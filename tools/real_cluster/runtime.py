@@ -24,9 +24,11 @@ class Container(FakeContainer):
     """A container whose probes are all commands: the probe's field, and then any handler and port.
 
     - ``is_unready``: the fault ``lose_readiness`` is in place.
+    - ``is_stopping``: the kubelet has sent SIGTERM.
     """
 
     is_unready: bool = False
+    is_stopping: bool = False
 
     @property
     def pod_uid(self) -> str:
@@ -40,6 +42,10 @@ class Container(FakeContainer):
 
     def live(self) -> None:
         self.exit_if_due()
+
+    def stop(self, seconds: int) -> None:
+        self.is_stopping = True
+        super().stop(seconds)
 
     def execute(self, command: list[str], timeout: int) -> int:
         match command:

@@ -96,14 +96,19 @@ class RealState(Queries, Substitute):
 
     def _is_serving(self, pod: Pod) -> bool:
         node = self._cluster.nodes.get(pod.spec.node_name)
-        if node is None or not is_active(pod):
+        if node is None or (not is_active(pod) and self._is_kubelet_informed(pod.spec.node_name)):
             return False
         serving = {
             each.config["metadata"]["name"]
             for each in node.running_containers(pod.metadata.uid)
-            if each.responds and not each.is_unready
+            if each.responds and not each.is_unready and not each.is_stopping
         }
         return all(each.name in serving for each in pod.spec.containers)
+
+    def _is_kubelet_informed(self, node: str) -> bool:
+        """A kubelet that is partitioned or down does not learn that it should stop a pod."""
+        kubelet = self._cluster.nodes[node].kubelet
+        return self._cluster.links[node].is_open.is_set() and kubelet.pid is not None
 
     def _check_not_generated(self, name: str) -> None:
         """The absence of a pod ``web-0-1`` says nothing, because real names are random."""
