@@ -134,13 +134,18 @@ def test_a_terminating_pod_serves_on_a_partitioned_node(start):
 @pytest.mark.parametrize("kind", ["ReplicaSet", "StatefulSet"])
 def test_a_pod_becomes_available_while_its_owner_backs_off(start, kind):
     spec = {"podManagementPolicy": "Parallel"} if kind == "StatefulSet" else {}
-    cluster = start(node("n1"), behaviours={IMAGE: Behaviour(opens_after=45)})
+    cluster = start(node("n1"), behaviours={IMAGE: Behaviour(opens_after=50)})
     probe = {"tcpSocket": {"port": 80}, "periodSeconds": 1}
     pods = pod_spec({"name": "main", "image": IMAGE, "readinessProbe": probe})
     cluster.apply(workload(kind, pods=pods, minReadySeconds=8, **spec))
-    cluster.wait(lambda: cluster.list("Pod"))
+    cluster.wait(
+        lambda: [each for each in cluster.list("Pod") if each["status.phase"] == "Running"]
+    )
     cluster.apply(pod_webhook("CREATE"))
     cluster.run_for(2)
     cluster.patch(f"{kind}/web", {"spec": {"replicas": 2}})
+    cluster.run_for(12)
+    for number in range(4):  # a retry within minReadySeconds would displace the pod's timer
+        cluster.patch(f"{kind}/web", {"metadata": {"annotations": {"failures": str(number)}}})
     cluster.wait_for(f"{kind}/web", "status.readyReplicas", 1)
     cluster.wait_for(f"{kind}/web", "status.availableReplicas", 1, within=14)

@@ -78,10 +78,3 @@
   racy:
     cut-spread: ["old pod: ready later on real nodes"]
     cut-single: ["old pod: ready later on real nodes"]
-
-- kubernetes: Marks a node NotReady after 40 to 60 seconds, so it evicts these pods before second 62.
-  model: Takes 60 seconds, so the partition heals first, and they are Ready again for a moment.
-  racy:
-    partition-budget-and-priority:
-    - "old pod: ready only in the model"
-    - "old pod: endpoint in use only in the model"

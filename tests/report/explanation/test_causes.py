@@ -212,6 +212,20 @@ def test_drain_that_no_budget_stops(tank_simulation, budgets, kind):
     found = explain_outage(cluster)
     assert "was evicted by the drain of n1" in found.lines()[1]
     assert kind in kinds(found)
+    assert "stale" not in "".join(found.lines())
+
+
+@pytest.mark.slow
+def test_eviction_that_beats_the_update_of_its_budget(tank_simulation):
+    cluster = start(tank_simulation, node("n1"), workload("web", 3), budget("web", minAvailable=2))
+    first, second, _ = (each.metadata.name for each in cluster.state.ready_pods("web"))
+    assert cluster.inject("crash_process", "disruption-controller")
+    assert cluster.kubectl.delete(f"pod/{first}")
+    assert cluster.kubectl.evict(second)
+    assert (
+        "PodDisruptionBudget web allowed that because its status was stale: "
+        "minAvailable=2 keeps 2 of 3 pods Ready, but only 1 remained"
+    ) in "".join(explain_outage(cluster).lines())
 
 
 @pytest.mark.slow
