@@ -225,7 +225,7 @@ def test_eviction_that_beats_the_update_of_its_budget(tank_simulation):
     assert (
         "PodDisruptionBudget web allowed that because its status was stale: "
         "minAvailable=2 keeps 2 of 3 pods Ready, but only 1 remained"
-    ) in "".join(explain_outage(cluster).lines())
+    ) in "".join(explain_outage(cluster, below=2).lines())
 
 
 @pytest.mark.slow
