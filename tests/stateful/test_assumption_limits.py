@@ -121,7 +121,7 @@ def test_a_trace_stays_packed_if_its_placement_is_renamed(app):
 @pytest.mark.slow
 @pytest.mark.usefixtures("only_singles")
 def test_the_summary_says_what_the_search_for_placements_left_out(app, monkeypatch):
-    monkeypatch.setattr("wavetank.search.assumptions.placement.MAX_CLASSES", 0)
+    monkeypatch.setattr("wavetank.search.assumptions.placement_trials.MAX_CLASSES", 0)
     summary = run_test(released(app(web(PROBE)), vary=["placement"]))
     assert (
         "not tried: other durations; some placements, because only the 0 largest of 1 kinds"

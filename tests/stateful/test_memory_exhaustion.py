@@ -183,7 +183,7 @@ def test_the_fix_limits_the_pod_that_grows(neighbours, limits, fix):
 
 @pytest.mark.slow
 def test_a_placement_of_a_slice_is_planned_anew_for_the_whole_cluster(app, monkeypatch):
-    monkeypatch.setattr("wavetank.search.assumptions.placement.MAX_NEIGHBOUR_PLANS", 0)
+    monkeypatch.setattr("wavetank.search.assumptions.exposed_placements.MAX_NEIGHBOUR_PLANS", 0)
     size = "requests: {cpu: 900m}, limits: {memory: 256Mi}"
     others = [with_resources(deployment(name, 1), size) for name in ("cache", "db", "proxy")]
     machine = app(build("requests: {cpu: 900m}"), *others, node("n1"), node("n2"))
