@@ -56,7 +56,10 @@ from wavetank.model.etcd.requests import (
 from wavetank.model.etcd.watch_stream import WatchCreate, WatchResponse, is_empty_watch_range
 from wavetank.model.semantic_types import MemberId
 from wavetank.stateful.execution.execution import Execution
-from wavetank.stateful.support.rule_calls import rule_call, rule_calls
+from wavetank.stateful.support.rule_calls import (
+    rule_call,
+    rule_calls,
+)
 from wavetank.stateful.support.user_source import users_frame
 
 R = TypeVar("R")
@@ -103,7 +106,7 @@ def _time_out(client: EtcdClient, _: object) -> EtcdError:
     return TIMED_OUT
 
 
-@rule_calls("etcd", _time_out, {EtcdError: _time_out})
+@rule_calls("etcd", _time_out, _time_out)
 class EtcdClient:
     """A client of etcd, from ``EtcdMachine.etcd_client``. Keys and values are strings.
 
