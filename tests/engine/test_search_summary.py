@@ -7,7 +7,8 @@ import pytest
 from wavetank.engine.coverage import SearchScope
 from wavetank.engine.search_summary import _add_later_stages
 from wavetank.search.assumptions.assumptions import LUCKIEST
-from wavetank.search.timelines.search import SearchStage, TimelineCoverage
+from wavetank.search.timelines.coverage import TimelineCoverage
+from wavetank.search.timelines.search import SearchStage
 from wavetank.stateful import KubeMachine
 from wavetank.stateful.options.setup import load_machine_setup
 

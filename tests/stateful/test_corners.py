@@ -87,9 +87,9 @@ def test_chosen_durations_are_stored_as_words_and_kept_within_their_ranges(app):
 def test_every_single_disturbance_is_played_in_every_corner_before_any_pair(app, monkeypatch):
     stages, play = [], TimelineSearch._play
 
-    def record(search, subject, stage, task):
-        stages.append((stage, task.timeline.assumptions))
-        play(search, subject, stage, task)
+    def record(search, task, target):
+        stages.append((task.stage, task.timeline.assumptions))
+        play(search, task, target)
 
     monkeypatch.setattr(TimelineSearch, "_play", record)
 

@@ -13,7 +13,7 @@ from wavetank.engine.slices import Reduction
 from wavetank.invariants.plurals import format_count, join_first
 from wavetank.model.grouping import group_by
 from wavetank.search.assumptions.durations import STARTUP, short_name
-from wavetank.search.timelines.search import TimelineCoverage
+from wavetank.search.timelines.coverage import TimelineCoverage
 
 OTHER_TIMINGS = "other timings"
 OTHER_PLACEMENTS = "other placements"

@@ -35,8 +35,8 @@ from wavetank.model.machines.container import containers_and_sidecars
 from wavetank.model.services.proxy import KUBE_PROXY_PREFIX
 from wavetank.search.assumptions.assumptions import LUCKIEST
 from wavetank.search.assumptions.durations import ENDPOINTS, SHUTDOWN, STARTUP, Range
+from wavetank.search.timelines.coverage import TimelineCoverage
 from wavetank.search.timelines.playback import play_timeline
-from wavetank.search.timelines.search import TimelineCoverage
 from wavetank.search.timelines.target import TimelineTarget
 from wavetank.search.timelines.timeline import RuleChoice, Timeline
 

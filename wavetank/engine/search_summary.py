@@ -22,7 +22,8 @@ from wavetank.search.assumptions.assumptions import (
 from wavetank.search.assumptions.corners import corner_of, has_few_corners, names_in_corners
 from wavetank.search.assumptions.leaders import describe_leaders
 from wavetank.search.assumptions.placement_history import MAX_OPERATIONS
-from wavetank.search.timelines.search import SearchStage, TimelineCoverage
+from wavetank.search.timelines.coverage import TimelineCoverage
+from wavetank.search.timelines.search import SearchStage
 
 _Coverages: TypeAlias = Mapping[Assumptions, TimelineCoverage]
 

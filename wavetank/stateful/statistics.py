@@ -61,7 +61,7 @@ from wavetank.stateful.weak_passes import NAMED, note_gaps
 from wavetank.stateful.written_workloads import describe_written_durations
 
 if TYPE_CHECKING:
-    from wavetank.search.timelines.search import TimelineCoverage
+    from wavetank.search.timelines.coverage import TimelineCoverage
     from wavetank.stateful.base import ModelMachine
 
 _SUMMED_FIELDS = (

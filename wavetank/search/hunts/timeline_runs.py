@@ -8,7 +8,8 @@ from typing import Any
 
 from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
-from wavetank.search.timelines.search import SearchStage, TimelineCoverage, TimelineSearch
+from wavetank.search.timelines.coverage import TimelineCoverage
+from wavetank.search.timelines.search import SearchStage, TimelineSearch
 from wavetank.search.timelines.target import (
     TimelineTarget,
     Unfinished,

@@ -4,6 +4,9 @@ Timelines are found by playing them. Each one that has played out offers *slots*
 more disturbance. The search visits the slots of a stage in turn and tries one disturbance per
 visit, so a search that stops at its limit has sampled all of them evenly. It is deterministic.
 
+A step of the search takes the first task of the queue (``tasks.py``), plays one visit of it
+(``visits.py``), charges the stage for the steps, and queues the tasks that extend the timeline.
+
 Other processes may play the :meth:`~TimelineSearch.upcoming` visits ahead of time. The search takes
 their results in its own order, so it is the same with any number of processes.
 """
@@ -13,30 +16,26 @@ from __future__ import annotations
 from collections import Counter, deque
 from collections.abc import Callable, Hashable, Iterable, Iterator
 from contextlib import contextmanager
-from heapq import heappop, heappush
+from functools import partial
 from math import inf
 from random import Random
-from typing import Self, TypeAlias
+from typing import Self
 
-from attrs import define, evolve, field
+from attrs import evolve
 
 from wavetank.core.runs.step_cache import StepCache
-from wavetank.core.support.brief import briefly, joined, with_brief
-from wavetank.invariants.plurals import format_count
+from wavetank.core.support.brief import briefly
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
-from wavetank.search.assumptions.corners import Peer
+from wavetank.search.timelines.coverage import STAGE_TITLES, TimelineCoverage
 from wavetank.search.timelines.explored import ExploredStates
 from wavetank.search.timelines.inside_rules import (
     CallPlaces,
-    InjectionCounts,
-    InjectionGroup,
     Tier,
-    kind_of,
 )
-from wavetank.search.timelines.peers import among_several
 from wavetank.search.timelines.playback import InjectionPriority
 from wavetank.search.timelines.target import TimelineTarget, Unfinished
-from wavetank.search.timelines.timeline import Disturbance, RuleChoice, Timeline
+from wavetank.search.timelines.tasks import Task, TaskQueue
+from wavetank.search.timelines.timeline import RuleChoice, Timeline
 from wavetank.search.timelines.visits import MAX_CACHED_STEPS as MAX_CACHED_STEPS
 from wavetank.search.timelines.visits import SearchStage as SearchStage
 from wavetank.search.timelines.visits import Slot, Visit, VisitPlayer, VisitResult
@@ -65,183 +64,19 @@ STAGE_SHARES = {
 The stages inside rules have a budget of their own (:meth:`TimelineSearch.set_limit`).
 """
 
-SINGLES_NOUN = with_brief("single disturbances", "single faults or operations")
-
-_STAGE_TITLES = {
-    SearchStage.SINGLES: with_brief("singles", "single events"),
-    SearchStage.RETRIES: "Job retries",
-    SearchStage.INSIDE: "inside rules",
-    SearchStage.REPAIRS: "early repairs",
-    SearchStage.VARIATIONS: "other timings",
-    SearchStage.PAIRS: "pairs",
-    SearchStage.INSIDE_PAIRS: "pairs inside rules",
-    SearchStage.DELAYS: "time between calls",
-}
-
-KEY_INJECTIONS = SearchStage.INSIDE - 0.5
-"""The position among the stages of the injections that cover each line and each role."""
-
-_DELAYS_POSITION = SearchStage.INSIDE + 0.5
-
-MAIN_PAIRS = SearchStage.VARIATIONS - 0.5
-"""The position among the stages of the pairs at the main places, if they are played early."""
-
-
-@define(eq=False)
-class _Task:
-    """A ``timeline`` to play, or one of its slots with the ``choices`` of disturbance there.
-
-    - ``number``: its position among all tasks of the search.
-    - ``cached_steps``: the most small steps of its prefix that count as cached.
-    - ``choices``: None until a visit has listed them.
-    - ``group``: if given, the only choice is a call, which gets each of these injections.
-    """
-
-    number: int
-    stage: SearchStage
-    timeline: Timeline
-    slot: Slot | None = None
-    cached_steps: float = inf
-    choices: list[Disturbance] | None = None
-    group: InjectionGroup | None = None
-    calls: Counter[str] = field(factory=Counter)
-    visits: int = 0
-
-    @property
-    def left(self) -> int:
-        """The number of listed disturbances that have not been tried."""
-        return len(self.group.events if self.group else self.choices or ()) - self.visits
-
-    @property
-    def ordered_group(self) -> InjectionGroup | None:
-        """Its group, if that has the first injections of a rule. Others are sampled at random."""
-        return self.group if self.slot and self.slot.rank is InjectionPriority.MAIN else None
-
-    @property
-    def shape(self) -> tuple[object, ...]:
-        """What slots with a similar number of disturbances have in common."""
-        assert self.slot is not None
-        slot = self.slot
-        return self.stage, slot.actor is None, slot.point.small_steps is None, slot.job is None
-
-    def visit(self, ahead: int = 0) -> Visit:
-        """Return its next visit, or the one that many after it."""
-        index = self.visits + ahead
-        disturbance = self.choices[0 if self.group else index] if self.choices else None
-        if self.group and isinstance(disturbance, RuleChoice):
-            disturbance = disturbance.with_injection(self.group.injection(index))
-        return Visit((self.number, index), self.stage, self.timeline, self.slot, disturbance)
-
-
-_Entry: TypeAlias = tuple[tuple[float, ...], int, _Task]
-
-
-@define
-class TimelineCoverage:
-    """How many timelines of each stage were ``played``, and how many were ``left``.
-
-    - ``singles``: the distinct disturbances that were played alone.
-    - ``is_estimate``: the stages for which ``left`` is extrapolated.
-    - ``jobs``: the keys of the Jobs and CronJobs that were disturbed at an end of their run.
-    - ``most_attempts``: the most attempts of one Job that a timeline has disturbed.
-    - ``has_repeated``, ``has_left_job_running``: whether that is so of any :class:`VisitResult`.
-    - ``injections``: those of the stage ``INSIDE``.
-    - ``opened_rules``: the rules that got an injection in any stage.
-    - ``injected_kinds``: each rule with each kind of event that it got.
-    - ``singles_of``: for each pod and host, the timelines in which it started or stopped.
-    - ``peers``: the same without the timelines in which no other one did.
-    - ``peers_of_rules``: those of the visits that called a rule, in order.
-    """
-
-    played: Counter[SearchStage] = field(factory=Counter)
-    left: Counter[SearchStage] = field(factory=Counter)
-    singles: set[Disturbance] = field(factory=set)
-    is_estimate: set[SearchStage] = field(factory=set)
-    jobs: set[str] = field(factory=set)
-    most_attempts: int = 0
-    has_repeated: bool = False
-    has_left_job_running: bool = False
-    injections: InjectionCounts = field(factory=InjectionCounts)
-    opened_rules: set[str] = field(factory=set)
-    injected_kinds: set[tuple[str, str]] = field(factory=set)
-    peers: dict[Peer, list[Timeline]] = field(factory=dict)
-    peers_of_rules: dict[Peer, None] = field(factory=dict)
-    singles_of: dict[Peer, list[Timeline]] = field(factory=dict)
-
-    @property
-    def is_complete(self) -> bool:
-        """Whether the search played every timeline."""
-        # Unary plus drops the counts that are not positive.
-        return not +self.left
-
-    def describe(self) -> str:
-        """Return a phrase such as ``all 6 single disturbances and 212 of 212 pairs``."""
-        singles = self.describe_singles()
-        if not self.played[SearchStage.SINGLES] or not (
-            self.singles or self.left[SearchStage.SINGLES]
-        ):
-            return singles
-        if self.played[SearchStage.RETRIES] or self.left[SearchStage.RETRIES]:
-            singles = joined(
-                singles, f", {self.format_progress(SearchStage.RETRIES)} sequences of Job retries"
-            )
-        if self.played[SearchStage.VARIATIONS] or self.left[SearchStage.VARIATIONS]:
-            singles = joined(
-                singles, f" (and {self.format_progress(SearchStage.VARIATIONS)} other timings)"
-            )
-        if not self.played[SearchStage.PAIRS] and not self.left[SearchStage.PAIRS]:
-            return singles
-        return joined(singles, f" and {self.format_progress(SearchStage.PAIRS)} pairs")
-
-    def describe_singles(self) -> str:
-        """Return a phrase such as ``all 6 single disturbances``."""
-        count, is_cut_short = len(self.singles), self.left[SearchStage.SINGLES]
-        if not self.played[SearchStage.SINGLES]:
-            return "none was completed within the limit" if is_cut_short else "none could be played"
-        if is_cut_short:
-            return joined(f"{self.format_progress(SearchStage.SINGLES, count)} ", SINGLES_NOUN)
-        if not count:
-            return with_brief(
-                "the undisturbed run; no disturbance is possible", "the undisturbed run"
-            )
-        if count == 1:
-            return with_brief("the one disturbance", "the one fault or operation")
-        return joined(f"all {count:,} ", SINGLES_NOUN)
-
-    def describe_progress(self) -> str:
-        """Return a phrase such as ``singles 12 of 12, pairs 4 of 9``, in timelines."""
-        titles = _STAGE_TITLES.items()
-        begun = (
-            (stage, title) for stage, title in titles if self.played[stage] or self.left[stage]
-        )
-        phrases = (joined(title, f" {self.format_progress(stage)}") for stage, title in begun)
-        return joined(*phrases, separator=", ")
-
-    def format_progress(self, stage: SearchStage, played: int | None = None) -> str:
-        """Return a phrase such as ``40 of about 900``."""
-        played = self.played[stage] if played is None else played
-        total = played + self.left[stage]
-        if stage in self.is_estimate:
-            # An estimate is rounded to two significant digits.
-            return f"{played:,} of about {max(int(float(f'{total:.2g}')), played + 1):,}"
-        return f"{played:,} of {total:,}"
-
-    def __str__(self) -> str:
-        return f"{format_count(self.played.total(), 'timeline')}: {self.describe()}"
-
 
 class TimelineSearch:
     """The search of one test or hunt.
 
     - ``steps``: the unit of the stages' limits, in small steps (``STAGE_SHARES``).
     - ``max_disturbances``: 1 leaves out the pairs. It also limits the sequences of Job retries.
-    - ``assumptions``: those of the subjects, which each timeline records.
+    - ``assumptions``: those of the targets, which each timeline records.
     - ``later_share``: the share of their usual limits that other timings and pairs get. With 0,
       only singles are played.
     - ``is_shareable``: whether other processes may play its visits. Each slot then has its own
       random numbers, and a visit's cost does not depend on what ``known`` really holds.
     - ``has_early_pairs``: whether the pairs at the main places come before the other timings.
-    - ``known``: the step cache that all subjects must use.
+    - ``known``: the step cache that all targets must use.
     - ``timeline``: the one that is being played, or was played last.
     - ``spent``: the steps that have been charged to the limits.
     - ``assured``: for a tier, the number of injections up to which it ignores the step limit.
@@ -257,68 +92,76 @@ class TimelineSearch:
         is_shareable: bool = False,
         has_early_pairs: bool = False,
     ) -> None:
-        self._has_early_pairs = has_early_pairs
-        self.known, self.timeline = StepCache(), Timeline(assumptions=assumptions)
+        self.known = StepCache()
+        self.timeline = Timeline(assumptions=assumptions)
+        self.is_shareable = is_shareable
+        self.spent = 0.0
+        self.assured: dict[Tier, float] = {}
+        self._max_disturbances = max_disturbances
+        self._has_only_singles = not later_share
+        self._random = None if is_shareable else Random(0)
+        self._queue = TaskQueue(self._random, has_early_pairs=has_early_pairs)
         self._explored = ExploredStates()
+
+        # The steps that each stage has left, what it has used, and where iteration pauses.
         self._limits = {
-            stage: share * steps * (later_share if stage else 1)
+            stage: share * steps * (1 if stage is SearchStage.SINGLES else later_share)
             for stage, share in STAGE_SHARES.items()
         }
         if later_share:  # a Job has its longest run under the assumptions with a small share
             self._limits[SearchStage.RETRIES] /= later_share
-        self._has_only_singles = not later_share
-        self.is_shareable, self._max_disturbances = is_shareable, max_disturbances
-        self._random = None if is_shareable else Random(0)
-        self._queue: list[_Entry] = []
-        self._skipped: list[_Entry] = []
-        self._unfinished: Counter[SearchStage] = Counter()
-        self._coverage = TimelineCoverage()
-        self._slot_sizes: dict[tuple[object, ...], list[int]] = {}
-        self._costs: dict[SearchStage, tuple[float, int]] = {}
-        self._serial = self._openings = self._rejected_openings = self._cached_actions = 0
-        self._opened_calls: set[Hashable] = set()
-        self._delayed_rules: Counter[str] = Counter()
-        self._spare_openings: deque[tuple[int, ...]] = deque()
-        self.spent = 0.0
-        self.assured: dict[Tier, float] = {}
+        self._spent_in = dict.fromkeys(SearchStage, 0.0)
+        self._visits_in: Counter[SearchStage] = Counter()
         self._pause_at = inf
-        self._played_stage = SearchStage.SINGLES
         self._last_stage: float = max(SearchStage)
+
+        # What has been played.
+        self._coverage = TimelineCoverage()
+        self._played_stage = SearchStage.SINGLES
+        self._unfinished: Counter[SearchStage] = Counter()
+        self._slot_sizes: dict[Hashable, list[int]] = {}
+        self._cached_actions = 0
+
+        # What has been queued.
+        self._opened_calls: set[Hashable] = set()
+        self._delayed_rules: set[str] = set()
+        self._openings = self._rejected_openings = 0
+        self._spare_openings: deque[tuple[int, ...]] = deque()
         self._add_openings([()])
 
     def play_only(self, singles: Iterable[Timeline]) -> None:
         """Repeat single disturbances of another search, in place of enumerating all."""
-        self._queue.clear()
+        self._queue.waiting.clear()
         for each in singles:
             timeline = evolve(each, assumptions=self.timeline.assumptions)
-            task = _Task(self._serial, SearchStage.SINGLES, timeline)
-            self._enqueue((task.stage, InjectionPriority.MAIN, 0), task)
+            self._queue.add_timeline(Task(SearchStage.SINGLES, timeline), InjectionPriority.MAIN, 0)
 
     def continue_until(self, last_stage: float, steps: float = inf) -> Self:
         """Let iteration pause after a stage or ``MAIN_PAIRS``, or after this many further steps."""
-        self._last_stage, self._pause_at = last_stage, self.spent + steps
+        self._last_stage = last_stage
+        self._pause_at = self.spent + steps
         return self
 
     def __iter__(self) -> Iterator[Callable[[TimelineTarget], None]]:
-        """Yield functions that each play the next timeline on a new subject.
+        """Yield functions that each play the next timeline on a new target.
 
-        What the subject raises passes through them, and ``timeline`` then says what was played.
+        What the target raises passes through them, and ``timeline`` then says what was played.
         """
         while self._has_next():
-            task = heappop(self._queue)[2]
-            yield lambda subject, task=task: self._play(subject, task.stage, task)  # type: ignore[misc]
+            yield partial(self._play, self._queue.pop())
 
     def _has_next(self) -> bool:
         """Set aside the tasks of a stage that has reached its limit. Return whether any is left."""
-        while self._queue and not self._may_play(self._queue[0][2], self._limits):
-            self._skipped.append(heappop(self._queue))
-        is_due = bool(self._queue) and self._queue[0][0][0] <= self._last_stage
-        return is_due and self.spent < self._pause_at
+        while (first := self._queue.first()) is not None:
+            if self._may_play(first.task, self._limits):
+                return first.position <= self._last_stage and self.spent < self._pause_at
+            self._queue.skip_first()
+        return False
 
-    def _may_play(self, task: _Task, limits: dict[SearchStage, float]) -> bool:
+    def _may_play(self, task: Task, limits: dict[SearchStage, float]) -> bool:
         group = task.ordered_group
         assured = self.assured.get(group.tier, 0) if group else 0
-        return limits[task.stage] > 0 or self._costs.get(task.stage, (0.0, 0))[1] < assured
+        return limits[task.stage] > 0 or self._visits_in[task.stage] < assured
 
     def upcoming(self) -> Iterator[Visit]:
         """Yield the next visit, and then those that will probably follow within the limits.
@@ -327,36 +170,29 @@ class TimelineSearch:
         """
         if not self._has_next():
             return
-        queue, limits = self._queue, dict(self._limits)
-        limits[queue[0][2].stage] = min(limits[queue[0][2].stage], self._pause_at - self.spent)
-        # Walks the heap in order. Each item has an entry's index, and the visits of it so far.
-        frontier = [(*queue[0][:2], 0, 0)]
-        while frontier:
-            key, serial, index, ahead = heappop(frontier)
-            task = queue[index][2]
-            if not self._may_play(task, limits) or key[0] > self._last_stage:
+        assert self.stage is not None
+        limits = dict(self._limits)
+        limits[self.stage] = min(limits[self.stage], self._pause_at - self.spent)
+        for entry, ahead in self._queue.upcoming():
+            task = entry.task
+            if not self._may_play(task, limits) or entry.position > self._last_stage:
                 return
             yield task.visit(ahead)
-            cost, count = self._costs.get(task.stage, (0.0, 1))
-            limits[task.stage] -= cost / count
-            for child in () if ahead else range(2 * index + 1, min(2 * index + 3, len(queue))):
-                heappush(frontier, (*queue[child][:2], child, 0))
-            if ahead + 1 < task.left:
-                key = self._priority(task, task.visits + ahead + 1)
-                heappush(frontier, (key, serial + self._serial, index, ahead + 1))
+            limits[task.stage] -= self._spent_in[task.stage] / max(self._visits_in[task.stage], 1)
 
     def accept(self, result: VisitResult) -> None:
         """Advance by the first of the :meth:`upcoming` visits, which was played elsewhere."""
-        self._record(heappop(self._queue)[2], result)
+        self._record(self._queue.pop(), result)
 
     @property
     def stage(self) -> SearchStage | None:
         """The stage of the next timeline, or None if the search has ended or reached its limits."""
-        return self._queue[0][2].stage if self._queue else None
+        first = self._queue.first()
+        return None if first is None else first.task.stage
 
     def describe_stage(self) -> str:
         """Return a phrase such as ``pairs`` for the timeline that was played last."""
-        return briefly([_STAGE_TITLES[self._played_stage]])[0]
+        return briefly([STAGE_TITLES[self._played_stage]])[0]
 
     def count_timelines(self) -> Counter[str]:
         """Return the numbers of timelines ``played`` and ``left``; none before it has begun."""
@@ -387,16 +223,15 @@ class TimelineSearch:
     def extend(self, steps: int) -> bool:
         """Give each stage more steps, for another iteration. Return whether anything is left."""
         self._limits = {stage: max(left, 0) + steps for stage, left in self._limits.items()}
-        while self._skipped:
-            heappush(self._queue, self._skipped.pop())
-        return bool(self._queue)
+        self._queue.restore_skipped()
+        return bool(self._queue.waiting)
 
     def coverage(self) -> TimelineCoverage:
         """Return what has been played so far, and what has not."""
         left = self._unfinished.copy()
-        is_estimate = set()
+        is_estimate: set[SearchStage] = set()
         means = {shape: round(sum(sizes) / len(sizes)) for shape, sizes in self._slot_sizes.items()}
-        for _, _, task in (*self._skipped, *self._queue):
+        for _, _, task in (*self._queue.skipped, *self._queue.waiting):
             if task.slot is None:
                 left[task.stage] += 1
             elif task.choices is not None:
@@ -405,8 +240,8 @@ class TimelineSearch:
                 size = means[task.shape] if task.shape in means else self._guess_size(task.slot)
                 left[task.stage] += max(size, 1)
                 is_estimate.add(task.stage)
-        if left[SearchStage.SINGLES]:
-            is_estimate |= {stage for stage in SearchStage if stage and left[stage]}
+        if left[SearchStage.SINGLES]:  # each of them would add slots to the later stages
+            is_estimate |= (+left).keys() - {SearchStage.SINGLES}
         return evolve(self._coverage, left=left, is_estimate=is_estimate)
 
     def _guess_size(self, slot: Slot) -> int:
@@ -415,20 +250,22 @@ class TimelineSearch:
             return 1
         return max(len(self._coverage.singles), 1) // (2 if slot.actor else 1)
 
-    def _play(self, subject: TimelineTarget, stage: SearchStage, task: _Task) -> None:
+    # One visit.
+
+    def _play(self, task: Task, target: TimelineTarget) -> None:
         player = VisitPlayer(task.visit(), self.known, self._random, self._explored)
         replayed = self.known.replayed_steps
         try:
-            player.play(subject)
+            player.play(target)
         except (Unfinished, KeyboardInterrupt):
             player.result.is_played = False
-            self._unfinished[stage] += 1
+            self._unfinished[task.stage] += 1
             raise
         finally:
             cached = None if self.is_shareable else self.known.replayed_steps - replayed
             self._record(task, player.result, cached)
 
-    def _record(self, task: _Task, result: VisitResult, cached_steps: float | None = None) -> None:
+    def _record(self, task: Task, result: VisitResult, cached_steps: float | None = None) -> None:
         """Charge for a visit and count it, and queue what follows from it.
 
         By default, its prefix counts as cached if one process would have had room for it.
@@ -438,45 +275,19 @@ class TimelineSearch:
         if cached_steps is None:
             cached_steps = min(result.prefix_steps, task.cached_steps)
         cost = result.steps - cached_steps + REPLAYED_STEP_COST * (1 + result.actions)
-        self._limits[task.stage] -= cost
         self.spent += cost
-        total, count = self._costs.get(task.stage, (0.0, 0))
-        self._costs[task.stage] = total + cost, count + 1
+        self._limits[task.stage] -= cost
+        self._spent_in[task.stage] += cost
+        self._visits_in[task.stage] += 1
         self._rejected_openings += result.is_rejected
         self._add_openings(result.openings)
         self._advance_slot(task, result)
         if result.is_played:
-            self._count(task, result)
+            self._coverage.count(task, result)
         self._add_extensions(task, result)
 
-    def _count(self, task: _Task, result: VisitResult) -> None:
-        coverage, disturbances = self._coverage, result.timeline.disturbances
-        coverage.played[task.stage] += 1
-        coverage.has_repeated |= result.has_repeated
-        coverage.has_left_job_running |= result.has_left_job_running
-        last = disturbances[-1][1] if disturbances else None
-        for peer in result.peers:
-            coverage.singles_of.setdefault(peer, []).append(result.timeline)
-        peers = among_several(result.peers)
-        for peer in peers:
-            coverage.peers.setdefault(peer, []).append(result.timeline)
-        if isinstance(last, RuleChoice):
-            coverage.peers_of_rules |= dict.fromkeys(peers)
-        if isinstance(last, RuleChoice) and last.inside:
-            if task.stage not in (SearchStage.REPAIRS, SearchStage.DELAYS):
-                coverage.opened_rules.add(last.rule)
-            coverage.injected_kinds.add((last.rule, kind_of(last.inside[-1])))
-            if task.ordered_group:
-                coverage.injections.cover(task.ordered_group)
-            if task.stage is SearchStage.INSIDE:
-                coverage.injections.add(last.rule, last.inside[-1])
-        elif task.slot is not None and len(disturbances) == 1:
-            coverage.singles.add(disturbances[0][1])
-        if task.slot is not None and task.slot.job is not None:
-            coverage.jobs.add(task.slot.job.workload)
-            coverage.most_attempts = max(coverage.most_attempts, len(disturbances))
-
-    def _advance_slot(self, task: _Task, result: VisitResult) -> None:
+    def _advance_slot(self, task: Task, result: VisitResult) -> None:
+        """Queue the task again if its slot has further disturbances."""
         if result.candidates is not None:
             task.choices = list(result.candidates)
             self._slot_sizes.setdefault(task.shape, []).append(task.left)
@@ -489,80 +300,72 @@ class TimelineSearch:
             task.calls[each.rule] += 1
             if task.calls[each.rule] < MAX_CALLS_PER_RULE:
                 task.choices.append(each)
-        if task.left and task.stage is SearchStage.PAIRS:
-            # It takes no new number, so the early pairs do not change the samples of later tasks.
-            heappush(self._queue, (self._priority(task, task.visits), task.number, task))
-        elif task.left:
-            self._enqueue(self._priority(task, task.visits), task)
+        if task.left:
+            self._queue.put_back(task)
 
-    def _add_extensions(self, parent: _Task, result: VisitResult) -> None:
-        timeline, cached_steps = result.timeline, float(result.prefix_steps)
+    # The tasks that follow from a visit.
+
+    def _add_extensions(self, parent: Task, result: VisitResult) -> None:
+        timeline = result.timeline
+        cached_steps = float(result.prefix_steps)
         if parent.stage is SearchStage.SINGLES and self._cached_actions <= MAX_CACHED_STEPS:
             self._cached_actions += result.actions - result.prefix_actions
             cached_steps = inf
-        is_full = len(timeline.disturbances) >= max(self._max_disturbances, 1)
-        for slot in () if is_full else result.slots:
-            if slot.job is not None:
-                stage = SearchStage.RETRIES if timeline.disturbances else SearchStage.SINGLES
-            elif timeline.disturbances:
-                stage = SearchStage.PAIRS
-            else:
-                is_main = slot.rank is InjectionPriority.MAIN
-                stage = SearchStage.SINGLES if is_main else SearchStage.VARIATIONS
-            is_last = stage is SearchStage.PAIRS or self._has_only_singles
-            task = _Task(self._serial, stage, timeline, evolve(slot, is_last=is_last), cached_steps)
-            self._enqueue(self._priority(task, 0), task)
+        if len(timeline.disturbances) < max(self._max_disturbances, 1):
+            for slot in result.slots:
+                stage = _stage_of(slot, timeline)
+                is_last = stage is SearchStage.PAIRS or self._has_only_singles
+                slot = evolve(slot, is_last=is_last)
+                self._queue.add_slot(Task(stage, timeline, slot, cached_steps))
         if result.places is not None:
             self._open_call(parent, timeline, result.places, cached_steps)
-        stage = SearchStage.REPAIRS if timeline.injected() else SearchStage.VARIATIONS
-        rank = InjectionPriority.BUSY if timeline.injected() else InjectionPriority.TIMER
-        for number, each in enumerate(result.variations):
-            task = _Task(self._serial, stage, each, None, cached_steps)
-            self._enqueue((stage, rank, number), task)
+        has_injection = bool(timeline.injected())
+        stage = SearchStage.REPAIRS if has_injection else SearchStage.VARIATIONS
+        rank = InjectionPriority.BUSY if has_injection else InjectionPriority.TIMER
+        for order, each in enumerate(result.variations):
+            self._queue.add_timeline(Task(stage, each, cached_steps=cached_steps), rank, order)
 
     def _open_call(
-        self, parent: _Task, timeline: Timeline, places: CallPlaces, cached_steps: float
+        self, parent: Task, timeline: Timeline, places: CallPlaces, cached_steps: float
     ) -> None:
-        """Queue the injections inside the last call of a timeline.
+        """Queue the injections, early repairs and delays inside the last call of a timeline.
 
         After another disturbance, a call is opened only at the first moment that has its path.
         """
         *before, (point, call) = timeline.disturbances
-        size = len(timeline.disturbances) + len(timeline.injected()) - places.is_procedure
-        key = timeline.opening, tuple(each for _, each in before), call, places.path
+        assert isinstance(call, RuleChoice)
         is_alone = parent.stage is SearchStage.SINGLES
+        key = timeline.opening, tuple(each for _, each in before), call, places.path
         if key in self._opened_calls and not is_alone:
             return
         self._opened_calls.add(key)
-        stage = SearchStage.INSIDE if is_alone else SearchStage.INSIDE_PAIRS
-        assert isinstance(call, RuleChoice)
-        # A rule that needs an earlier disturbance has had no injection yet, so it is first.
-        is_new = is_alone or call.rule not in self._coverage.opened_rules
         prefix = evolve(timeline, disturbances=tuple(before))
+
+        size = len(timeline.disturbances) + len(timeline.injected())
+        if places.is_procedure:  # its call counts as no disturbance
+            size -= 1
         if size < self._max_disturbances:
-            rank = InjectionPriority.MAIN if is_new else InjectionPriority.TIMER
+            stage = SearchStage.INSIDE if is_alone else SearchStage.INSIDE_PAIRS
+            rank = InjectionPriority.TIMER
+            # A rule that needs an earlier disturbance has had no injection yet, so it is first.
+            if is_alone or call.rule not in self._coverage.opened_rules:
+                rank = InjectionPriority.MAIN
+                self._coverage.injections.expect(places.groups)
             slot = Slot(point, rank, is_last=size + 1 == self._max_disturbances)
-            self._coverage.injections.expect(places.groups if is_new else ())
             for group in places.groups:
-                task = _Task(self._serial, stage, prefix, slot, choices=[call], group=group)
-                self._enqueue(self._priority(task, 0), task)
+                self._queue.add_slot(Task(stage, prefix, slot, choices=[call], group=group))
+
         if places.repairs:
             rank = InjectionPriority.MAIN if places.has_failed_call else InjectionPriority.TIMER
-            task = _Task(self._serial, SearchStage.REPAIRS, prefix, Slot(point, rank), cached_steps)
+            task = Task(SearchStage.REPAIRS, prefix, Slot(point, rank), cached_steps)
             task.choices = [call.with_injection(each) for each in places.repairs]
-            self._enqueue(self._priority(task, 0), task)
+            self._queue.add_slot(task)
+
         if is_alone or call.rule not in self._delayed_rules:
             delays = places.delays if timeline.assumptions == LUCKIEST else places.delays[-1:]
             for each in delays:
-                delayed = prefix.then(point, call.with_injection(each))
-                self._add_delayed(call.rule, delayed)
-
-    def _add_delayed(self, rule: str, timeline: Timeline) -> None:
-        """Queue a timeline with delays. Its number is negative, so other samples stay the same."""
-        self._delayed_rules[rule] += 1
-        count = self._delayed_rules.total()
-        task = _Task(-count, SearchStage.DELAYS, timeline, cached_steps=0)
-        heappush(self._queue, ((_DELAYS_POSITION, count), task.number, task))
+                self._delayed_rules.add(call.rule)
+                self._queue.add_delayed(prefix.then(point, call.with_injection(each)))
 
     def _add_openings(self, picks: Iterable[tuple[int, ...]]) -> None:
         """Queue openings up to the limit, and keep the rest to replace those that are rejected.
@@ -575,26 +378,14 @@ class TimelineSearch:
             self._openings += 1
             opening = self._spare_openings.popleft()
             timeline = Timeline(opening, assumptions=self.timeline.assumptions)
-            task = _Task(self._serial, SearchStage.SINGLES, timeline)
-            self._enqueue((task.stage, InjectionPriority.MAIN, -1), task)
+            task = Task(SearchStage.SINGLES, timeline)
+            self._queue.add_timeline(task, InjectionPriority.MAIN, order=-1)  # before any slot
 
-    def _priority(self, task: _Task, visits: int) -> tuple[float, ...]:
-        """Within a stage and rank, the least visited slots come first.
 
-        One before a timer or after a failover is a visit ahead of the others.
-        """
-        assert task.slot is not None
-        if group := task.ordered_group:
-            is_key = task.stage is SearchStage.INSIDE and group.tier is not Tier.SAMPLE
-            return KEY_INJECTIONS if is_key else task.stage, task.slot.rank, *group.priority(visits)
-        draw = 0.0
-        if task.stage is not SearchStage.SINGLES:
-            draw = (self._random or Random(task.number << 32 | visits)).random()
-        slot = task.slot
-        is_main_pair = task.stage is SearchStage.PAIRS and slot.rank is InjectionPriority.MAIN
-        position = MAIN_PAIRS if is_main_pair and self._has_early_pairs else task.stage
-        return position, slot.rank, visits + draw - bool(slot.due or slot.is_failover)
-
-    def _enqueue(self, key: tuple[float, ...], task: _Task) -> None:
-        self._serial += 1
-        heappush(self._queue, (key, self._serial, task))
+def _stage_of(slot: Slot, timeline: Timeline) -> SearchStage:
+    """Return the stage in which a timeline gets a further disturbance in this slot."""
+    if timeline.disturbances:
+        return SearchStage.PAIRS if slot.job is None else SearchStage.RETRIES
+    if slot.job is not None or slot.rank is InjectionPriority.MAIN:
+        return SearchStage.SINGLES
+    return SearchStage.VARIATIONS

@@ -26,7 +26,7 @@ from wavetank.report.explanation.failures import explain_failure_in
 from wavetank.report.explanation.history import History
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
 from wavetank.search.assumptions.leaders import describe_leaders
-from wavetank.search.timelines.search import TimelineCoverage
+from wavetank.search.timelines.coverage import TimelineCoverage
 from wavetank.stateful.execution.scripts import MachineFailure, RuleInvocation
 from wavetank.stateful.options.assumptions import has_claims_to_vary
 from wavetank.stateful.options.own_invariants import (
