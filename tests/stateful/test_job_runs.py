@@ -11,7 +11,8 @@ from wavetank.core.runs.step_cache import StepCache
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.failures import CrashNode
 from wavetank.model.cluster.users import Cordon
-from wavetank.search.timelines.playback import InjectionPriority, apply_disturbance, settle_steps
+from wavetank.search.timelines.injection_points import InjectionPriority
+from wavetank.search.timelines.playback import apply_disturbance, settle_steps
 from wavetank.search.timelines.search import STAGE_SHARES, SearchStage
 from wavetank.search.timelines.target import TimelineTarget
 from wavetank.search.timelines.timeline import Timeline

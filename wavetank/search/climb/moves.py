@@ -21,10 +21,9 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.programs import OfProgram
 from wavetank.search.climb.nearness import Measure, Meter, Scores, is_deadline
 from wavetank.search.timelines.disturbances import possible_disturbances
+from wavetank.search.timelines.injection_points import InjectionPoints, InjectionPriority
 from wavetank.search.timelines.leader_targets import leader_rank
 from wavetank.search.timelines.playback import (
-    InjectionPoints,
-    InjectionPriority,
     advance_to_point,
     apply_disturbance,
     play_disturbances,

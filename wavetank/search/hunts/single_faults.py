@@ -34,7 +34,8 @@ from wavetank.model.fault_impact import faults_that_stop, request_failures
 from wavetank.model.interface import Action, Model
 from wavetank.model.semantic_types import ProcessName
 from wavetank.search.hunts.user_controller_configs import UNRELATED_OBJECT_NAME
-from wavetank.search.timelines.playback import InjectionPoints, advance_to_point, apply_disturbance
+from wavetank.search.timelines.injection_points import InjectionPoints
+from wavetank.search.timelines.playback import advance_to_point, apply_disturbance
 from wavetank.search.timelines.target import TimelineTarget, Violated
 from wavetank.search.timelines.timeline import SchedulePoint
 

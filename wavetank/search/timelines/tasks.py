@@ -11,11 +11,11 @@ from typing import NamedTuple, TypeAlias
 
 from attrs import define, field
 
+from wavetank.search.timelines.injection_points import InjectionPriority
 from wavetank.search.timelines.inside_rules import (
     InjectionGroup,
     Tier,
 )
-from wavetank.search.timelines.playback import InjectionPriority
 from wavetank.search.timelines.timeline import Disturbance, RuleChoice, Timeline
 from wavetank.search.timelines.visits import (
     SearchStage,

@@ -28,14 +28,13 @@ from wavetank.search.timelines.disturbances import (
     request_faults,
 )
 from wavetank.search.timelines.explored import ExploredStates
+from wavetank.search.timelines.injection_points import InjectionPoints, InjectionPriority
 from wavetank.search.timelines.inside_rules import CallPlaces
 from wavetank.search.timelines.job_runs import JobRunPoints, RunningJob
 from wavetank.search.timelines.leader_targets import leader_rank
 from wavetank.search.timelines.node_order import MAX_UNRANKED_NODES, node_rank
 from wavetank.search.timelines.peers import peers_in_run
 from wavetank.search.timelines.playback import (
-    InjectionPoints,
-    InjectionPriority,
     advance_to_point,
     apply_disturbance,
     play_disturbances,
@@ -315,7 +314,7 @@ class VisitPlayer:
             job_runs = JobRunPoints(control_plane_of(subject.run.state))
         points = InjectionPoints(subject, job_runs)
         may_be_disturbed = subject.may_be_disturbed()
-        settle_and_recover(subject, places=points)
+        settle_and_recover(subject, points=points)
         subject.finish(rank is InjectionPriority.MAIN)
         result.slots = [
             Slot(
@@ -338,7 +337,7 @@ class VisitPlayer:
         """Play out a timeline that has just hit a Job, and record the slots in its next attempt."""
         job_runs = JobRunPoints(control_plane_of(subject.run.state), job)
         may_be_disturbed = subject.may_be_disturbed()
-        settle_and_recover(subject, places=InjectionPoints(subject, job_runs))
+        settle_and_recover(subject, points=InjectionPoints(subject, job_runs))
         subject.finish(False)
         self.result.slots = _job_slots(job_runs) if may_be_disturbed else []
 
