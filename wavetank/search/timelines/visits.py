@@ -109,7 +109,7 @@ class Visit:
 
 @define
 class VisitResult:
-    """What a visit has found out. If the subject raises, it holds what was known by then.
+    """What a visit has found out. If the target raises, it holds what was known by then.
 
     - ``timeline``: what was played, with the slot's disturbance once that is chosen.
     - ``openings``, ``is_rejected``: further picks for the initializers, and whether these failed.
@@ -144,7 +144,7 @@ class VisitResult:
 
 
 class VisitPlayer:
-    """Plays a ``visit`` on a subject that uses the step cache ``known``, and fills in ``result``.
+    """Plays a ``visit`` on a target that uses the step cache ``known``, and fills in ``result``.
 
     ``random`` replaces the visit's own generator, for a search that plays every visit itself.
     """
@@ -157,189 +157,230 @@ class VisitPlayer:
         explored: ExploredStates | None = None,
     ) -> None:
         self.result = VisitResult(visit.timeline)
-        self._visit, self._known, self._random = visit, known, random
+        self._visit = visit
+        self._known = known
+        self._random = random
         self._explored = explored or ExploredStates()
         self._first_step = self._first_action = 0
 
-    def play(self, subject: TimelineTarget) -> None:
-        """Play the visit. What the subject raises passes through."""
-        visit, result = self._visit, self.result
-        self._first_step, self._first_action = self._steps(), len(subject.run.actions)
+    def play(self, target: TimelineTarget) -> None:
+        """Play the visit. What the target raises passes through."""
+        visit = self._visit
+        result = self.result
+        self._first_step = self._steps()
+        self._first_action = len(target.run.actions)
         # Another process may have played the prefix, so it is cached in every stage.
         self._cache_if(visit.stage is SearchStage.SINGLES or self._random is None)
-        first = control_plane_of(subject.run.state)
+        first = control_plane_of(target.run.state)
         try:
             if visit.slot is not None:
-                self._play_slot(subject, visit.slot)
+                self._play_slot(target, visit.slot)
             elif visit.stage is SearchStage.SINGLES and not visit.timeline.disturbances:
-                result.openings = subject.begin(visit.timeline.opening)
-                result.is_rejected = subject.is_abandoned
-                if not subject.is_abandoned:
-                    result.is_played = True
-                    self._play_and_extend(subject, InjectionPriority.MAIN)
+                self._play_undisturbed(target)
             else:
-                result.is_played = True
-                if play_disturbances(subject, visit.timeline):
-                    self._end_prefix(subject)
-                    subject.check_only_claims()
-                    settle_and_recover(subject, visit.timeline.order)
-                    subject.finish(False)
+                self._play_as_it_is(target)
             if visit.stage is SearchStage.SINGLES:
-                run = subject.run
-                result.peers = peers_in_run(first, run.actions, control_plane_of(run.state))
+                last = control_plane_of(target.run.state)
+                result.peers = peers_in_run(first, target.run.actions, last)
         finally:
-            result.steps, result.actions = self._progress(subject)
-            result.has_repeated = subject.has_repeated
-            result.has_left_job_running = subject.schedule.has_left_job_running
+            result.steps, result.actions = self._progress(target)
+            result.has_repeated = target.has_repeated
+            result.has_left_job_running = target.schedule.has_left_job_running
 
     def _steps(self) -> int:
+        """Return the small steps of this process so far, whether computed or cached."""
         return small_steps_checked() + self._known.replayed_steps
 
-    def _progress(self, subject: TimelineTarget) -> tuple[int, int]:
-        return self._steps() - self._first_step, len(subject.run.actions) - self._first_action
+    def _progress(self, target: TimelineTarget) -> tuple[int, int]:
+        """Return the small steps and the actions of this visit so far."""
+        return self._steps() - self._first_step, len(target.run.actions) - self._first_action
 
     def _cache_if(self, is_wanted: bool) -> None:
         self._known.is_frozen = not is_wanted or len(self._known) > MAX_CACHED_STEPS
 
-    def _end_prefix(self, subject: TimelineTarget) -> None:
-        self.result.prefix_steps, self.result.prefix_actions = self._progress(subject)
+    def _end_prefix(self, target: TimelineTarget) -> None:
+        """Record that the visit leaves the timeline that it extends."""
+        self.result.prefix_steps, self.result.prefix_actions = self._progress(target)
         if self._visit.stage is not SearchStage.SINGLES:
             self._cache_if(False)
 
-    def _play_slot(self, subject: TimelineTarget, slot: Slot) -> None:
-        visit, result = self._visit, self.result
-        if not play_disturbances(subject, visit.timeline):
+    def _play_undisturbed(self, target: TimelineTarget) -> None:
+        self.result.openings = target.begin(self._visit.timeline.opening)
+        self.result.is_rejected = target.is_abandoned
+        if not target.is_abandoned:
+            self.result.is_played = True
+            self._play_and_extend(target, InjectionPriority.MAIN)
+
+    def _play_as_it_is(self, target: TimelineTarget) -> None:
+        timeline = self._visit.timeline
+        self.result.is_played = True
+        if play_disturbances(target, timeline):
+            self._end_prefix(target)
+            target.check_only_claims()
+            settle_and_recover(target, timeline.order)
+            target.finish(False)
+
+    def _play_slot(self, target: TimelineTarget, slot: Slot) -> None:
+        """Play up to the slot, and apply the visit's disturbance or else the first possible one."""
+        visit = self._visit
+        result = self.result
+        if not play_disturbances(target, visit.timeline):
             return
-        request = advance_to_point(subject, slot.point)
-        self._end_prefix(subject)
+        request = advance_to_point(target, slot.point)
+        self._end_prefix(target)
         if (disturbance := visit.disturbance) is None:
-            result.candidates = self._candidates(subject, slot, request)
+            result.candidates = self._in_order(target, slot, _candidates(target, slot, request))
             if not result.candidates:
                 return
             disturbance = result.candidates[0]
-        result.timeline, result.is_tried = visit.timeline.then(slot.point, disturbance), True
+        result.timeline = visit.timeline.then(slot.point, disturbance)
+        result.is_tried = True
         if isinstance(disturbance, RuleChoice) and disturbance.inside:
-            self._play_inside(subject, slot, disturbance)
-            return
-        has_places = isinstance(disturbance, RuleChoice) and slot.rank is InjectionPriority.MAIN
-        has_places &= visit.stage is SearchStage.PAIRS or not slot.is_last
-        if has_places:
-            subject.watch_next_call(lambda: None)
-        revealed = apply_disturbance(subject, disturbance)
-        result.revealed = revealed or ()
-        if has_places and revealed is not None:
-            result.places = subject.places_of_last_call()
-        if revealed is None or subject.is_abandoned:
-            return
-        result.is_played = True
-        if visit.stage is not SearchStage.SINGLES:
-            subject.check_only_claims()
-        if visit.stage is SearchStage.PAIRS:
-            steps, actions = self._explored.play_to_end(subject, lambda: self._progress(subject))
+            self._play_inside(target, slot, disturbance)
+        elif self._apply(target, slot, disturbance):
+            result.is_played = True
+            self._play_out(target, slot)
+
+    def _apply(self, target: TimelineTarget, slot: Slot, disturbance: Disturbance) -> bool:
+        """Apply a disturbance, and list the places inside a call. Return whether to play on."""
+        lists_places = (
+            isinstance(disturbance, RuleChoice)
+            and slot.rank is InjectionPriority.MAIN
+            and (self._visit.stage is SearchStage.PAIRS or not slot.is_last)
+        )
+        if lists_places:
+            target.watch_next_call(lambda: None)
+        if (revealed := apply_disturbance(target, disturbance)) is None:
+            return False
+        self.result.revealed = revealed
+        if lists_places:
+            self.result.places = target.places_of_last_call()
+        return not target.is_abandoned
+
+    def _play_out(self, target: TimelineTarget, slot: Slot) -> None:
+        stage = self._visit.stage
+        if stage is not SearchStage.SINGLES:
+            target.check_only_claims()
+        if stage is SearchStage.PAIRS:
+            # The steps after an explored state are skipped, but count as if they had been taken.
+            steps, actions = self._explored.play_to_end(target, lambda: self._progress(target))
             self._first_step -= steps
             self._first_action -= actions
-            subject.count_skipped(actions)
+            target.count_skipped(actions)
         elif slot.job is not None:
-            self._play_retries(subject, slot.job)
+            self._play_retries(target, slot.job)
         else:
-            self._play_and_extend(subject, slot.rank)
+            self._play_and_extend(target, slot.rank)
 
-    def _play_inside(self, subject: TimelineTarget, slot: Slot, call: RuleChoice) -> None:
+    def _play_inside(self, target: TimelineTarget, slot: Slot, call: RuleChoice) -> None:
         """Play a call with its injections. Until the last of them, it repeats an earlier visit."""
 
         def end_prefix() -> None:
-            self._end_prefix(subject)
-            subject.check_only_claims()
+            self._end_prefix(target)
+            target.check_only_claims()
             self.result.is_played = True
 
         self._cache_if(True)
-        subject.watch_next_call(end_prefix)
-        if apply_disturbance(subject, call) is None or subject.is_abandoned:
+        target.watch_next_call(end_prefix)
+        if apply_disturbance(target, call) is None or target.is_abandoned:
             return
         result = self.result
         points = None
         if self._visit.stage is SearchStage.INSIDE:
-            result.places = (
-                subject.repairs_of_last_call() if slot.is_last else subject.places_of_last_call()
-            )
-            points = InjectionPoints(subject) if subject.schedule.outages.ends_in(0) else None
-        settle_and_recover_briefly(subject, points)
-        subject.finish(False)
+            if slot.is_last:
+                result.places = target.repairs_of_last_call()
+            else:
+                result.places = target.places_of_last_call()
+            if target.schedule.outages.ends_in(0):
+                points = InjectionPoints(target)
+        settle_and_recover_briefly(target, points)
+        target.finish(False)
         if points is not None:
             result.variations = [result.timeline.then(e, HealFaults()) for e in points.while_down]
 
-    def _candidates(
-        self, subject: TimelineTarget, slot: Slot, request: Action | None
+    def _in_order(
+        self, target: TimelineTarget, slot: Slot, kinds: list[list[Disturbance]]
     ) -> list[Disturbance]:
-        """Return the disturbances that are possible here, with their kinds in turn.
+        """Return the disturbances with their kinds in turn.
 
         Before a timer, those that stop its process are first. Within a kind, those that hit a
         control plane's leaders are.
         """
-        run = subject.run
-        if slot.point.small_steps is not None:
-            actions = request_faults(subject.rules, run.state, getattr(request, "process", ""))
-        else:
-            actions = subject.select(possible_disturbances(subject.rules, run.state))
-            if slot.job is not None:
-                actions = list(filter(slot.job.is_hit_by, actions))
-            is_quiet = slot.actor is None and not subject.schedule.outages.held
-            if slot.is_last and is_quiet and subject.has_symmetric_claims():
-                actions = without_symmetric_targets(run.state, actions)
-        kinds: dict[object, list[Disturbance]] = {}
-        for choice in subject.rule_choices() if request is None else ():
-            kinds[choice.rule] = [choice]
-        for action in actions:
-            if slot.actor is None or not is_unaffected_by_step(action, slot.actor):
-                kinds.setdefault(type(action), []).append(action)
-        groups = list(kinds.values())
+        plane = control_plane_of(target.run.state)
         if self._visit.stage is not SearchStage.SINGLES:
             random = self._random or Random(self._visit.key[0])
-            random.shuffle(groups)
-            for each in groups:
+            random.shuffle(kinds)
+            for each in kinds:
                 random.shuffle(each)
-        elif len((plane := control_plane_of(run.state)).nodes) > MAX_UNRANKED_NODES:
-            rank = node_rank(plane, subject.claimed_services())
-            groups = [sorted(each, key=rank) for each in groups]
-        by_leaders = leader_rank(control_plane_of(run.state))
-        groups = [sorted(each, key=by_leaders) for each in groups]
-        return sorted(
-            interleave(map(iter, groups)), key=lambda e: process_stopped_by(e) != slot.due
-        )
+        elif len(plane.nodes) > MAX_UNRANKED_NODES:
+            by_nodes = node_rank(plane, target.claimed_services())
+            kinds = [sorted(each, key=by_nodes) for each in kinds]
+        by_leaders = leader_rank(plane)
+        in_turn = interleave(iter(sorted(each, key=by_leaders)) for each in kinds)
+        return sorted(in_turn, key=lambda each: process_stopped_by(each) != slot.due)
 
-    def _play_and_extend(self, subject: TimelineTarget, rank: InjectionPriority) -> None:
+    def _play_and_extend(self, target: TimelineTarget, rank: InjectionPriority) -> None:
         """Play out a timeline of at most one disturbance, and record the ways to extend it."""
-        result, job_runs = self.result, None
-        if subject.follows_jobs and not result.timeline.disturbances:
-            job_runs = JobRunPoints(control_plane_of(subject.run.state))
-        points = InjectionPoints(subject, job_runs)
-        may_be_disturbed = subject.may_be_disturbed()
-        settle_and_recover(subject, points=points)
-        subject.finish(rank is InjectionPriority.MAIN)
-        result.slots = [
-            Slot(
-                point,
-                max(rank, own_rank),
-                points.actors.get(point),
-                points.due.get(point, ""),
-                is_failover=point in points.failovers,
-            )
-            for point, own_rank in points.ranks.items()
-            if may_be_disturbed
-            if point.after <= points.repeats_after or own_rank is InjectionPriority.MAIN
-        ]
-        if may_be_disturbed and job_runs is not None:
-            result.slots += _job_slots(job_runs)
+        result = self.result
+        job_runs = None
+        if target.follows_jobs and not result.timeline.disturbances:
+            job_runs = JobRunPoints(control_plane_of(target.run.state))
+        points = InjectionPoints(target, job_runs)
+        may_be_disturbed = target.may_be_disturbed()
+        settle_and_recover(target, points=points)
+        target.finish(rank is InjectionPriority.MAIN)
+        if may_be_disturbed:
+            result.slots = _slots_at(points, rank)
+            if job_runs is not None:
+                result.slots += _job_slots(job_runs)
         if rank is InjectionPriority.MAIN:
-            result.variations = list(_timeline_variations(subject, result.timeline, points))
+            result.variations = list(_timeline_variations(target, result.timeline, points))
 
-    def _play_retries(self, subject: TimelineTarget, job: RunningJob) -> None:
+    def _play_retries(self, target: TimelineTarget, job: RunningJob) -> None:
         """Play out a timeline that has just hit a Job, and record the slots in its next attempt."""
-        job_runs = JobRunPoints(control_plane_of(subject.run.state), job)
-        may_be_disturbed = subject.may_be_disturbed()
-        settle_and_recover(subject, points=InjectionPoints(subject, job_runs))
-        subject.finish(False)
+        job_runs = JobRunPoints(control_plane_of(target.run.state), job)
+        may_be_disturbed = target.may_be_disturbed()
+        settle_and_recover(target, points=InjectionPoints(target, job_runs))
+        target.finish(False)
         self.result.slots = _job_slots(job_runs) if may_be_disturbed else []
+
+
+def _candidates(
+    target: TimelineTarget, slot: Slot, request: Action | None
+) -> list[list[Disturbance]]:
+    """Return the disturbances that are possible in a slot, by kind. ``request`` is next, if any."""
+    state = target.run.state
+    if slot.point.small_steps is not None:
+        actions = request_faults(target.rules, state, getattr(request, "process", ""))
+    else:
+        actions = target.select(possible_disturbances(target.rules, state))
+        if slot.job is not None:
+            actions = list(filter(slot.job.is_hit_by, actions))
+        is_quiet = slot.actor is None and not target.schedule.outages.held
+        if slot.is_last and is_quiet and target.has_symmetric_claims():
+            actions = without_symmetric_targets(state, actions)
+    kinds: dict[object, list[Disturbance]] = {}
+    if request is None:
+        kinds = {choice.rule: [choice] for choice in target.rule_choices()}
+    for action in actions:
+        if slot.actor is None or not is_unaffected_by_step(action, slot.actor):
+            kinds.setdefault(type(action), []).append(action)
+    return list(kinds.values())
+
+
+def _slots_at(points: InjectionPoints, rank: InjectionPriority) -> list[Slot]:
+    """Return a slot for each point. None is tried earlier than its timeline's own ``rank``."""
+    return [
+        Slot(
+            point,
+            max(rank, own_rank),
+            points.actors.get(point),
+            points.due.get(point, ""),
+            is_failover=point in points.failovers,
+        )
+        for point, own_rank in points.ranks.items()
+        if point.after <= points.repeats_after or own_rank is InjectionPriority.MAIN
+    ]
 
 
 def _job_slots(job_runs: JobRunPoints) -> list[Slot]:
@@ -347,18 +388,22 @@ def _job_slots(job_runs: JobRunPoints) -> list[Slot]:
 
 
 def _timeline_variations(
-    subject: TimelineTarget, timeline: Timeline, places: InjectionPoints
+    target: TimelineTarget, timeline: Timeline, points: InjectionPoints
 ) -> Iterator[Timeline]:
     """Yield the timeline with its fault healed early, and with its work in other orders."""
-    if places.has_container_steps:
+    if points.has_container_steps:
         yield evolve(timeline, order=StepOrder(containers="stop first"))
     if timeline.disturbances:
-        yield from (timeline.then(point, HealFaults()) for point in places.while_down)
-    config = control_plane_of(subject.run.state).config
-    # With slow routing few orders are played, and a late proxy is the likeliest to lose requests.
-    proxies = [each for each in places.writers if each.startswith(KUBE_PROXY_PREFIX)]
-    names = dict.fromkeys((*(proxies[:1] if config.endpoint_lag else ()), *places.writers))
-    for name in names if len(names) > 1 else ():
+        yield from (timeline.then(point, HealFaults()) for point in points.while_down)
+    config = control_plane_of(target.run.state).config
+    writers = list(points.writers)
+    if len(writers) < 2:
+        return
+    proxy = next((each for each in writers if each.startswith(KUBE_PROXY_PREFIX)), None)
+    if proxy and config.endpoint_lag:
+        # With slow routing few orders are played, and a late proxy is likeliest to lose requests.
+        writers.sort(key=lambda each: each != proxy)
+    for name in writers:
         # Without timely heartbeats, a kubelet that works last looks like a lost node.
         if config.timely_heartbeats or not name.startswith(KUBELET_PREFIX):
             yield evolve(timeline, order=StepOrder(last=name))
