@@ -1,6 +1,7 @@
 """Shrinks a machine's failure by running its script again on new instances.
 
-This takes the place of Hypothesis's own shrink phase.
+A script has *entries*, which are actions and calls of the user's rules. ``_Shrinker.shrink`` lists
+the ways in which it is simplified. This takes the place of Hypothesis's own shrink phase.
 """
 
 from __future__ import annotations
@@ -30,7 +31,6 @@ from wavetank.stateful.execution.scripts import (
     MachineFailure,
     MachineScript,
     RuleInvocation,
-    ShrinkAttempt,
     shrink_entries,
 )
 from wavetank.stateful.options.definitions import MachineKind, definitions_of
@@ -46,13 +46,18 @@ MAX_SHRINK_STEPS = 15_000
 
 @define
 class ShrinkSession:
-    """What the attempts to shrink one failure share: a checker for it alone, and known steps."""
+    """What the attempts to shrink one failure share: a checker for it alone, and known steps.
+
+    ``readings`` has, by the ID of each first state of the checker, that state and its copy without
+    coverage targets. Attempts share cached steps only if they share that copy.
+    """
 
     checker: Checker[Any]
     known: StepCache = field(factory=StepCache)
     readings: dict[int, tuple[CheckerState, CheckerState]] = field(factory=dict)
 
     def attach(self, machine: ModelMachine[Any]) -> None:
+        """Make a new instance use the session's checker and steps."""
         run = machine._wavetank.run
         without_targets = run.readings, evolve(run.readings, unreached=())
         _, readings = self.readings.setdefault(id(run.readings), without_targets)
@@ -70,77 +75,126 @@ def is_plain_run(failure: MachineFailure) -> bool:
 
 def shrink_failure(machine: ModelMachine[Any], found: MachineFailure) -> MachineFailure:
     """Return the smallest failure of the same kind."""
-    run = found.run
-    if is_plain_run(found):
-        shrunk = shrink(run, canonical=True)
-        if shrunk.interrupted:
-            announce_interrupt()
-        return evolve(found, error=build_violation_error(shrunk.run))
-    kept = [finding.invariant for finding in run.findings[:1]] if found.is_built_in else []
-    session = ShrinkSession(Checker.of(run.model, kept))
+    if not is_plain_run(found):
+        return _Shrinker(machine, found).shrink()
+    shrunk = shrink(found.run, canonical=True)
+    if shrunk.interrupted:
+        announce_interrupt()
+    return evolve(found, error=build_violation_error(shrunk.run))
 
-    def repeat(script: MachineScript) -> MachineFailure | None:
-        session.known.executed += 1
+
+class _Shrinker:
+    """Tries variants of the script of a failure, each on a new instance like ``machine``."""
+
+    def __init__(self, machine: ModelMachine[Any], found: MachineFailure) -> None:
+        self._machine = machine
+        self._found = found
+        violated = [each.invariant for each in found.run.findings[:1]] if found.is_built_in else []
+        self._session = ShrinkSession(Checker.of(found.run.model, violated))
+
+    def shrink(self) -> MachineFailure:
+        """Simplify the durations, then the entries and their contents, and last the cluster."""
+        self._found = found = self._with_plainest_draws()
+        entries = self._attempt(_merge_consecutive_waits(found)) if found.fair_time else None
+        entries = entries or self._attempt(found.script.entries)
+        if entries is None:
+            found.error.add_note("Not shrunk: the run does not repeat on a new machine.")
+            return found
+        entries = self._with_fewest_entries(entries)
+        if split := self._with_split_batches(entries):
+            entries = self._with_fewest_entries(self._attempt(split) or entries)
+        entries = self._with_simplest_injections(entries)
+        rules = self._machine._wavetank.definitions.rules
+        simpler = shrink_arguments(entries, rules, self._attempt, self._new_budget())
+        if repr(simpler) != repr(entries):  # the user's values may not compare
+            entries = self._with_fewest_entries(self._attempt(simpler) or entries)
+        script = self._with_simplest_start(evolve(found.script, entries=entries))
+        return rerun_script(self._machine, script) or found
+
+    def _repeat(self, script: MachineScript) -> MachineFailure | None:
+        """Return the failure of a script, if it is of the same kind."""
+        self._session.known.executed += 1
         show_progress(lambda: f"trying {len(script.entries):,} steps")
         try:
-            again = rerun_script(machine, script, session)
+            again = rerun_script(self._machine, script, self._session)
         except NotConverged:
             return None
-        return again if again is not None and again.is_like(found) else None
+        return again if again is not None and again.is_like(self._found) else None
 
-    def attempt(
-        entries: Iterable[Action | RuleInvocation],
-    ) -> tuple[Action | RuleInvocation, ...] | None:
-        again = repeat(evolve(found.script, entries=tuple(entries)))
+    def _attempt(self, entries: Iterable[Action | RuleInvocation]) -> ScriptEntries | None:
+        """Return the entries that ran, if they fail in the same way."""
+        again = self._repeat(evolve(self._found.script, entries=tuple(entries)))
         return None if again is None else again.script.entries
 
-    def steps_left() -> Callable[[], bool]:
-        limit = session.known.executed + MAX_SHRINK_STEPS
-        return lambda: session.known.executed < limit
+    def _new_budget(self) -> Callable[[], bool]:
+        """Return a function that is true for the next ``MAX_SHRINK_STEPS``."""
+        known = self._session.known
+        limit = known.executed + MAX_SHRINK_STEPS
+        return lambda: known.executed < limit
 
-    best = found = _with_plainest_draws(machine, found, repeat)
-    entries = attempt(_merge_consecutive_waits(found)) if found.fair_time else None
-    if (entries := entries or attempt(found.script.entries)) is not None:
-        entries = shrink_entries(entries, attempt, steps_left())
-        if split := _with_split_batches(found, entries, repeat):
-            entries = shrink_entries(attempt(split) or entries, attempt, steps_left())
-        entries = _with_simplest_injections(entries, attempt)
-        rules = machine._wavetank.definitions.rules
-        simpler = shrink_arguments(entries, rules, attempt, steps_left())
-        if repr(simpler) != repr(entries):
-            entries = shrink_entries(attempt(simpler) or entries, attempt, steps_left())
-        script = evolve(found.script, entries=entries)
-        best = rerun_script(machine, _with_simplest_start(machine, script, repeat)) or found
-    else:
-        found.error.add_note("Not shrunk: the run does not repeat on a new machine.")
-    return best
+    def _with_plainest_draws(self) -> MachineFailure:
+        """Return a random run's failure with the plainest durations and placement that it has."""
+        found = self._found
+        drawn = self._machine._wavetank.start
+        if not isinstance(drawn, Assumptions) or found.start != drawn:
+            return found
 
+        def fails_under(start: Assumptions) -> bool:
+            return self._repeat(evolve(found.script, start=start)) is not None
 
-def _with_split_batches(
-    found: MachineFailure,
-    entries: ScriptEntries,
-    repeat: Callable[[MachineScript], MachineFailure | None],
-) -> ScriptEntries:
-    """Return the entries with each batch of requests split into its steps, or () without any."""
-    failure = repeat(evolve(found.script, entries=entries)) if steps_of_batches(found.run) else None
-    if failure is None:
-        return ()
-    batches = steps_of_batches(failure.run)
-    split: list[Action | RuleInvocation] = []
-    for span in failure.spans:
-        is_batch = isinstance(span.entry, Action) and span.start in batches
-        split += batches[span.start] if is_batch else [span.entry]
-    return tuple(split)
+        if (start := plainest(drawn, fails_under)) == drawn:
+            return found
+        return rerun_script(self._machine, evolve(found.script, start=start)) or found
 
+    def _with_fewest_entries(self, entries: ScriptEntries) -> ScriptEntries:
+        return shrink_entries(entries, self._attempt, self._new_budget())
 
-def _with_simplest_injections(entries: ScriptEntries, attempt: ShrinkAttempt) -> ScriptEntries:
-    """Simplify what is injected inside the calls, for as long as the failure remains."""
-    for index, call in enumerate(entries):
-        for inside in _simpler_injections(call.inside) if isinstance(call, RuleInvocation) else ():
-            simpler = MachineScript(entries).with_injections(index, inside)
-            if (found := attempt(simpler.entries)) is not None:
-                return _with_simplest_injections(found, attempt)
-    return entries
+    def _with_split_batches(self, entries: ScriptEntries) -> ScriptEntries:
+        """Return the entries with each batch of requests split into steps, or () without any."""
+        if not steps_of_batches(self._found.run):
+            return ()
+        if (failure := self._repeat(evolve(self._found.script, entries=entries))) is None:
+            return ()
+        batches = steps_of_batches(failure.run)
+        split: list[Action | RuleInvocation] = []
+        for span in failure.spans:
+            is_batch = isinstance(span.entry, Action) and span.start in batches
+            split += batches[span.start] if is_batch else [span.entry]
+        return tuple(split)
+
+    def _with_simplest_injections(self, entries: ScriptEntries) -> ScriptEntries:
+        """Simplify what is injected inside the calls, for as long as the failure remains."""
+        for index, call in enumerate(entries):
+            if isinstance(call, RuleInvocation):
+                for inside in _simpler_injections(call.inside):
+                    simpler = MachineScript(entries).with_injections(index, inside)
+                    if (failing := self._attempt(simpler.entries)) is not None:
+                        return self._with_simplest_injections(failing)
+        return entries
+
+    def _with_simplest_start(self, script: MachineScript) -> MachineScript:
+        """Return the script with the simplest start from which all of it runs and fails alike."""
+        tried: set[str] = set()
+        failure = None if script.start is None else self._repeat(script)
+        while failure is not None:
+            script = failure.script
+            failure = self._from_simpler_start(failure, tried)
+        return script
+
+    def _from_simpler_start(
+        self, failure: MachineFailure, tried: set[str]
+    ) -> MachineFailure | None:
+        """Return the failure in a simpler generated cluster. Each change is ``tried`` only once."""
+        if (generator := self._machine._wavetank_test.starts) is None:
+            return None
+        script = failure.script
+        for change, start in generator.simpler(script.start, removes_objects=failure.is_built_in):
+            if change not in tried:
+                tried.add(change)
+                again = self._repeat(evolve(script, start=start))
+                if again is not None and again.script.entries == script.entries:
+                    return again
+        return None
 
 
 def _simpler_injections(inside: tuple[Injection, ...]) -> Iterator[tuple[Injection, ...]]:
@@ -154,55 +208,25 @@ def _simpler_injections(inside: tuple[Injection, ...]) -> Iterator[tuple[Injecti
             yield (*earlier, evolve(each, place=evolve(each.place, second=least)), *later)
 
 
-def _with_plainest_draws(
-    machine: ModelMachine[Any],
-    found: MachineFailure,
-    repeat: Callable[[MachineScript], MachineFailure | None],
-) -> MachineFailure:
-    """Return the failure of a random run with the plainest durations and placement that it has."""
-    drawn = machine._wavetank.start
-    if not isinstance(drawn, Assumptions) or found.start != drawn:
-        return found
-    start = plainest(drawn, lambda each: repeat(evolve(found.script, start=each)) is not None)
-    return (start != drawn and rerun_script(machine, evolve(found.script, start=start))) or found
-
-
 def _merge_consecutive_waits(found: MachineFailure) -> Iterator[Action | RuleInvocation]:
     """Yield a fair script's entries without the work that each step of time does anyway."""
-    model, seconds = found.run.model, 0
-    work: list[Action] = []
+    seconds = 0
+    work: list[Action] = []  # since time last passed
     for entry in found.script.entries:
         if isinstance(entry, PassTime):
-            work, seconds = [], seconds + entry.seconds
-        elif isinstance(entry, Action) and is_fair_work(model, entry):
+            seconds += entry.seconds
+            work = []
+        elif isinstance(entry, Action) and is_fair_work(found.run.model, entry):
             work.append(entry)
         else:
-            yield from (*([PassTime(seconds)] if seconds else ()), *work, entry)
-            work, seconds = [], 0
-    yield from (*([PassTime(seconds)] if seconds else ()), *work)
+            yield from (*_wait(seconds), *work, entry)
+            seconds = 0
+            work = []
+    yield from (*_wait(seconds), *work)
 
 
-def _with_simplest_start(
-    machine: ModelMachine[Any],
-    script: MachineScript,
-    repeat: Callable[[MachineScript], MachineFailure | None],
-) -> MachineScript:
-    """Return the script with the simplest start from which all of it runs and fails alike."""
-    tried, generator = set[str](), machine._wavetank_test.starts
-    best = repeat(script) if script.start is not None else None
-    while best is not None:
-        script, removes_objects, best = best.script, best.is_built_in, None
-        starts = (
-            generator.simpler(script.start, removes_objects=removes_objects) if generator else ()
-        )
-        for name, start in starts:
-            if name not in tried:
-                tried.add(name)
-                again = repeat(evolve(script, start=start))
-                if again is not None and again.script.entries == script.entries:
-                    best = again
-                    break
-    return script
+def _wait(seconds: int) -> list[Action]:
+    return [PassTime(seconds)] if seconds else []
 
 
 def without_shrinking(wanted: settings) -> settings:
