@@ -41,27 +41,28 @@ class DeviationSearch:
     """The search past the reference checks that have failed.
 
     - ``test``, ``error``: the failure to report. It is the first deviation's, unless a later search
-      ``has_found_violation`` of something else.
+      has found a violation of something else.
     - ``deviations``: the first evidence of each reference check that has failed.
-    - ``outcome``: what the last search did, if it found no such violation.
+    - ``outcome``: what the last search did, or "" if it found such a violation.
     - ``is_interrupted``: whether the user has cut it short.
     """
 
     test: MachineTest
     error: BaseException
     deviations: dict[Invariant, str] = field(factory=dict)
-    has_found_violation: bool = False
     outcome: str = ""
     is_interrupted: bool = False
 
     def explain(self, error: BaseException) -> None:
         """Add the result to the error that is reported."""
-        for each in _members(error) if self.deviations else ():
+        if not self.deviations:
+            return
+        for each in _members(error):
             vars(each)["wavetank_has_searched_on"] = True
-            if self.has_found_violation:
-                add_section(each, FIRST_DEVIATION_TITLE, self._describe_deviations())
-            else:
+            if self.outcome:
                 add_section(each, DESIGN_TITLE, self._describe_choice())
+            else:
+                add_section(each, FIRST_DEVIATION_TITLE, self._describe_deviations())
 
     def _describe_deviations(self) -> Iterator[str]:
         for check, evidence in self.deviations.items():
@@ -75,7 +76,7 @@ class DeviationSearch:
         yield self.outcome
         yield "it may still be a bug: some documented promises have only a reference check"
         for check in self.deviations:
-            claim = " ".join(check.doc.partition(". ")[0].split()).replace("``", "`")
+            claim = check.doc.partition(". ")[0].replace("``", "`")
             yield f"{check.name} checks: {claim}"
         skipped = machine.skip_invariants
         names = [skipped] if isinstance(skipped, str) else list(skipped)
@@ -129,7 +130,6 @@ def _search_on(
     if any(map(is_test_failure, _members(error))):
         search.test = test
         search.error = error
-        search.has_found_violation = True
     else:
         search.outcome = f"undecided: the search for a violated guarantee stopped: {error}"
 
