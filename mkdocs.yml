@@ -58,7 +58,6 @@ nav:
       - docs/raft-etcd-model.md
       - docs/real-kubernetes.md
       - docs/inputs.md
-      - docs/reference/compatibility.md
   - Catalogues:
       - docs/reference/cli.md
       - docs/reference/api.md
@@ -79,7 +78,7 @@ nav:
   - Releases:
       - CHANGELOG.md
       - UPGRADING.md
-      - wavetank/compat/README.md
+      - docs/reference/compatibility.md
   - For contributors:
       - CONTRIBUTING.md
       - docs/architecture.md
