@@ -9,14 +9,8 @@ from unittest import mock
 import cloudpickle
 import pytest
 
-from tests.checks.small_inputs import as_text, service, workload
-from wavetank.checks.options import CheckOptions
 from wavetank.core.defects.source_edit import SourceEdit, apply_edits
-from wavetank.engine.answers import Answer, Answers, Question
-from wavetank.invariants.statements import Symptom
-from wavetank.manifests.read import read_manifests_text
 from wavetank.model.controllers.stateful_set import members
-from wavetank.search.causes import Cause
 from wavetank.selftest.mutants.campaign import find_model_files
 
 pytestmark = pytest.mark.filterwarnings("ignore::DeprecationWarning")
@@ -43,19 +37,6 @@ def test_an_inherited_method_takes_a_former_keyword():
     hunt = former("operators.process.parallel:ParallelProcessHunt")
     with pytest.raises(AttributeError, match="in_phase"):  # its body has begun
         hunt.repeat(object(), None, "name", symptoms=set())
-
-
-def test_machine_timelines_is_still_a_class():
-    assert callable(former("stateful.timelines:MachineTimelines")().failure_for_case)
-
-
-def test_the_symptom_of_a_real_cause_is_text():
-    real_cause = former("real.findings:Cause")
-    old = real_cause("1.34.3", "inv", "", "scheduler", "missing")
-    new = Cause("inv", Symptom("missing"), component="scheduler", release="1.34.3")
-    assert old.symptom == new.symptom == "missing"
-    assert isinstance(new, real_cause)
-    assert {old} == {new}
 
 
 def test_former_pickles_load():
@@ -103,44 +84,10 @@ def test_former_model_paths_select_the_moved_files():
     assert Path("model/assembled/network.py") in find_model_files(["model/worlds"])
 
 
-def test_the_search_loop_can_be_told_known_causes():
-    loop = former("search.hunts.loop:SearchLoop")(former("search.hunts.budget:Budget")())
-    cause = Cause("inv", Symptom("missing"))
-    assert not loop.is_known(cause)
-    loop.add_known([cause])
-    assert loop.is_known(cause)
-
-
-def test_a_machine_test_reaches_its_reductions_by_the_former_names():
-    test = former("stateful.phases.context:MachineTest")(former("stateful:RaftMachine"))
-    with test.reduced(reduction := object()):
-        assert test.setups.reduction is reduction
-    assert test.setups.reduction is None
-    test.setups.slices = slices = object()
-    assert test.reduced_setups is slices
-
-
 def test_play_to_peak_needs_no_run_times_under_its_former_path():
     parameters = signature(former("checks.timelines.cron_jobs:play_to_peak")).parameters
     required = [name for name, each in parameters.items() if each.default is each.empty]
     assert required == ["target", "cron_jobs"]
-
-
-def test_the_table_and_the_patch_of_check_have_their_former_functions(capsys):
-    answers = Answers(tuple(Answer("Service default/web", each) for each in Question))
-    manifests = read_manifests_text(
-        [("app.yaml", as_text([workload(), service("web", {"app": "web"})]))]
-    )
-    table = former("checks.answer_table:AnswerTable").of(answers, (), manifests)
-    assert table.cells()[1] == ["web", *["survives"] * 6]
-    _, row = former("checks.answer_table:format_table")(table, 120, False)
-    assert row.split() == table.cells()[1]
-    checked = CheckOptions(()).empty_result()
-    assert not former("checks.patch:plan_patch")(checked.causes, True).changes
-    former("cli.check_patch:print_patch")(checked, None, 120, True)
-    former("cli.check_report:print_report")(checked, {}, lambda: print("the patch"))
-    *_, patch, summary = capsys.readouterr().out.splitlines()
-    assert (patch, summary) == ("the patch", former("cli.check_report:format_summary")(checked))
 
 
 @pytest.mark.parametrize(

@@ -2,13 +2,12 @@
 
 An attribute costs nothing, so it is added when its module is imported. A keyword needs a wrapper.
 If the module has moved, only a program that imports it by its former path gets that wrapper.
-The adapter of a former signature is imported by the first call that needs it.
 """
 
 from __future__ import annotations
 
 import sys
-from functools import cache, wraps
+from functools import cache
 from importlib import import_module
 from pathlib import Path
 from types import ModuleType
@@ -37,48 +36,11 @@ def add_former_attributes(module: ModuleType) -> None:
         if not member.endswith(")"):
             owner, _, old = member.partition(".")
             setattr(getattr(module, owner), old, _FormerAttribute(new))
-        elif ":" in new:
-            _add_former_signature(module, member, new)
-
-
-@cache
-def _add_former_signature(module: ModuleType, member: str, adapter: str) -> None:
-    """Pass the former calls of a function to an adapter, whose first argument is the function."""
-    function, _, mark = member.removesuffix(")").partition("(")
-    position, _, type_name = mark.rpartition("=")
-    index = int(position or sys.maxsize)
-    class_name, _, name = function.rpartition(".")
-    owner = getattr(module, class_name) if class_name else module
-    present = getattr(owner, name)
-
-    @wraps(present)
-    def call(*arguments: Any, **keywords: Any) -> Any:
-        __tracebackhide__ = True
-        if index >= len(arguments) or type(arguments[index]).__name__ != type_name:
-            try:
-                return present(*arguments, **keywords)
-            except TypeError:
-                is_present = _accepts(present, arguments, keywords)
-                if is_present or not _accepts(_load(adapter), (present, *arguments), keywords):
-                    raise
-        return _load(adapter)(present, *arguments, **keywords)
-
-    setattr(owner, name, call)
 
 
 def _load(adapter: str) -> Any:
     module, _, name = adapter.partition(":")
     return getattr(import_module(module), name)
-
-
-def _accepts(function: Any, arguments: tuple[Any, ...], keywords: dict[str, Any]) -> bool:
-    from inspect import signature  # slow to import
-
-    try:
-        signature(function).bind(*arguments, **keywords)
-    except TypeError:
-        return False
-    return True
 
 
 @cache
@@ -98,7 +60,7 @@ def add_former_keywords(module: ModuleType) -> None:
                 add_former_keywords(sys.modules[name])
     keywords: dict[str, dict[str, str]] = {}
     for member, new in member_rows().get(module.__name__, {}).items():
-        if member.endswith(")") and ":" not in new:
+        if member.endswith(")"):
             function, _, old = member.removesuffix(")").partition("(")
             keywords.setdefault(function, {})[old] = new
     for function, renamed in keywords.items():
