@@ -101,8 +101,9 @@ def encode_object(obj: KubeObject, *, terse: bool = False) -> dict[str, Any]:
     type_meta: dict[str, Any] = {"apiVersion": kind_info.api_version, "kind": kind_info.kind}
     body = encode(obj, terse)
     # A program may have written the version as an entry of ``rest``.
-    if isinstance(version := dict(obj.metadata.rest.items()).get("resourceVersion"), str):
-        body["metadata"]["resourceVersion"] = version
+    for key, value in obj.metadata.rest.items():
+        if key == "resourceVersion" and isinstance(value, str):
+            body["metadata"][key] = value
     if isinstance(obj, CustomResource):
         del body["customKind"]
         type_meta["apiVersion"] = obj.api_version

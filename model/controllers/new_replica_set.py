@@ -224,10 +224,7 @@ def _is_rival(
 
 
 def _compares_hash(selecting: PodTemplate, selected: PodTemplate, is_nearby: bool) -> bool:
-    spec = selecting.spec
-    if not (spec.affinity or spec.topology_spread_constraints):
-        return False
-    selectors = selectors_with_label_key(spec, POD_TEMPLATE_HASH_LABEL, is_nearby)
+    selectors = selectors_with_label_key(selecting.spec, POD_TEMPLATE_HASH_LABEL, is_nearby)
     return any(matches(each, selected.labels) for each in selectors)
 
 

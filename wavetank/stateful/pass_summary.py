@@ -164,7 +164,8 @@ def _details(totals: MachineTotals, is_verbose: bool) -> Iterator[str]:
     if totals.requests.unchanged and not totals.requests.accepted:
         yield "no kubectl call changed anything"
     if totals.timeouts:
-        yield f"timed out and returned False: {_format_counts(totals.timeouts)}"
+        waits = (f"{name} {format_count(n, 'time')}" for name, n in totals.timeouts.items())
+        yield f"timed out and returned False: {', '.join(waits)}"
     if totals.unevaluated:
         yield f"never checked, because of a precondition: {', '.join(sorted(totals.unevaluated))}"
     for query in describe_unmatched(totals.queries)[:MAX_LISTED]:

@@ -68,10 +68,10 @@ class LoopDetector:
         self._clock_reads[site] += 1
         return self._clock_reads[site] == MIN_CLOCK_POLLS
 
-    def note_call(self, name: str, site: CallSite, clock: int) -> str:
+    def note_call(self, name: CallName, site: CallSite, clock: int) -> str:
         """Count a call with targets such as ``n1``. Return why it is one too many, or ""."""
         self._reads = 0
-        targets = name.targets if isinstance(name, CallName) else tuple(name.split("'")[1::2])
+        targets = name.targets
         is_new = (site, targets) not in self._known and len(self._known) < MAX_DISTINCT_CALLS
         if is_new:
             self._known.add((site, targets))
