@@ -27,23 +27,24 @@ validation:
 
 nav:
   - Home: README.md
-  - For application teams:
+  - The three uses:
       - docs/getting-started.md
-      - docs/check.md
       - docs/pytest.md
       - docs/failures.md
       - docs/passes.md
+      - docs/traces.md
+      - docs/invariants.md
+  - Gate manifests:
+      - docs/check.md
       - docs/ci.md
-  - For control-plane teams:
+      - docs/planning.md
+  - Control planes:
       - docs/control-plane.md
       - docs/runbooks.md
-  - More guides:
-      - docs/invariants.md
-      - docs/traces.md
-      - docs/planning.md
+  - Operators:
       - docs/operators.md
-      - docs/concepts.md
   - Reference:
+      - docs/concepts.md
       - docs/reference/machines.md
       - docs/reference/requests.md
       - docs/reference/operations.md

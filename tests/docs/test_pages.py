@@ -90,13 +90,8 @@ def pages_of_navigation() -> list[str]:
 
 
 def test_the_readme_and_the_site_begin_with_the_same_six_pages() -> None:
-    assert pages_of_paths()[:6] == pages_of_navigation()[:6]
-
-
-def test_the_path_for_control_planes_follows_in_the_readme_and_the_site() -> None:
-    path = ["docs/control-plane.md", "docs/runbooks.md"]
-    assert pages_of_paths()[6:] == path
-    assert pages_of_navigation()[6:8] == path
+    assert pages_of_paths() == pages_of_navigation()[:6]
+    assert {"docs/pytest.md", "docs/traces.md", "docs/invariants.md"} <= set(pages_of_paths())
 
 
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: page.stem)
