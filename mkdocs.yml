@@ -27,23 +27,24 @@ validation:
 
 nav:
   - Home: README.md
-  - For application teams:
+  - The three uses:
       - docs/getting-started.md
-      - docs/check.md
       - docs/pytest.md
       - docs/failures.md
       - docs/passes.md
+      - docs/traces.md
+      - docs/invariants.md
+  - Gate manifests:
+      - docs/check.md
       - docs/ci.md
-  - For control-plane teams:
+      - docs/planning.md
+  - Control planes:
       - docs/control-plane.md
       - docs/runbooks.md
-  - More guides:
-      - docs/invariants.md
-      - docs/traces.md
-      - docs/planning.md
+  - Operators:
       - docs/operators.md
-      - docs/concepts.md
   - Reference:
+      - docs/concepts.md
       - docs/reference/machines.md
       - docs/reference/requests.md
       - docs/reference/operations.md
@@ -58,7 +59,6 @@ nav:
       - docs/raft-etcd-model.md
       - docs/real-kubernetes.md
       - docs/inputs.md
-      - docs/reference/compatibility.md
   - Catalogues:
       - docs/reference/cli.md
       - docs/reference/api.md
@@ -79,7 +79,7 @@ nav:
   - Releases:
       - CHANGELOG.md
       - UPGRADING.md
-      - wavetank/compat/README.md
+      - docs/reference/compatibility.md
   - For contributors:
       - CONTRIBUTING.md
       - docs/architecture.md
