@@ -42,8 +42,6 @@ def pytest_runtest_call(item):
         warnings.simplefilter("always", UserWarning)
         result = yield
     messages = [str(each.message) for each in caught if issubclass(each.category, UserWarning)]
-    if hasattr(item.function, "recovers_early"):
-        messages = [each for each in messages if "recovered early" not in each]
     if expected := getattr(item.function, "expected_warning", None):
         assert any(expected in each for each in messages), f"no {expected!r} in {messages}"
     else:

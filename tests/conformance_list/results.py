@@ -26,12 +26,6 @@ def warns(text: str):
     return decorate
 
 
-def recovers_early(test):
-    """The test agrees. The model may warn that a restart comes seconds too early."""
-    test.recovers_early = True
-    return test
-
-
 def cannot_be_expressed(entry):
     """The function has only a docstring, for the table. pytest does not collect it."""
     entry.result = "cannot be expressed"

@@ -7,7 +7,7 @@ from tests.conformance_list.objects import (
     container,
     pod,
 )
-from tests.conformance_list.results import recovers_early, warns
+from tests.conformance_list.results import warns
 from wavetank import Behaviour
 
 WEB = "Pod/web"
@@ -16,7 +16,6 @@ SUCCEEDS = {IMAGE: Behaviour(ends_after=2)}
 FAILS = {"fail:v1": Behaviour(ends_after=1, exit_code=1)}
 
 
-@recovers_early
 def test_252_container_runtime_restart_policy_pod_phases(start):
     """A container that fails and then succeeds restarts as its pod's policy says."""
     cluster = start(behaviours={IMAGE: Behaviour(ends_after=15)})  # all three must run at once

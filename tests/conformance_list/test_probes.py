@@ -5,7 +5,6 @@ from tests.conformance_list.objects import (
     container,
     pod,
 )
-from tests.conformance_list.results import recovers_early
 from wavetank import Behaviour
 
 WEB = "Pod/web"
@@ -55,7 +54,6 @@ def test_308_pod_liveness_probe_using_http_endpoint_restart(start):
     cluster.wait_for(WEB, RESTARTS, 1)
 
 
-@recovers_early
 def test_311_pod_liveness_probe_using_http_endpoint_multiple_restarts_slow(start):
     """Each failure of the liveness probe adds one to the restart count."""
     cluster = start_with_liveness_probe(start, HANGING, HTTP)

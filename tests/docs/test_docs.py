@@ -38,6 +38,7 @@ def test_raft_faults_are_listed_with_their_default_limits():
     "tool",
     [
         "conformance_list_reference",
+        "difference_reference",
         "fault_reference",
         "field_reference",
         "outage_reference",

@@ -31,6 +31,7 @@ lists the phases of a test. Each line imports only from those below it:
 - ``weak_passes.py``: what a test has declared, and what had no effect in its runs.
 - ``execution/``: one run of one instance. Every step goes through ``execution.py``.
 - ``options/``: what a class declares, and the initial states that follow from it.
+- ``differences/``: the known differences from Kubernetes, and their detectors.
 - ``support/``: helpers for Hypothesis.
 
 May import: ``core``, ``manifests``, ``search``, ``report`` and ``engine``.

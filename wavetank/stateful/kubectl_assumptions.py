@@ -32,6 +32,11 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.hash_selectors import selects_by_hash
 from wavetank.model.controllers.new_replica_set import POD_TEMPLATE_HASH_LABEL
 from wavetank.model.grouping import group_pairs
+from wavetank.stateful.differences.warned import (
+    SHARED_LOCAL_VOLUME,
+    SHORT_NAMES,
+    UNPINNED_LOCAL_VOLUME,
+)
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.support.pass_warnings import is_plain_test, warn_at_test, warn_if_test_passes
 
@@ -49,10 +54,10 @@ def warn_of_assumptions(execution: Execution[Any], written: Sequence[Any]) -> No
         )
     assumed.update(_assumed_classes(plane, written))
     for cause in (
-        *describe_unpinned_classes(written),
-        *describe_shared_local_claims(written, _given_storage(plane)),
-        *_describe_shared_hashes(plane, written),
-        *_describe_taken_names(plane, written),
+        *UNPINNED_LOCAL_VOLUME.named(describe_unpinned_classes(written)),
+        *SHARED_LOCAL_VOLUME.named(describe_shared_local_claims(written, _given_storage(plane))),
+        *SHORT_NAMES.named(_describe_shared_hashes(plane, written)),
+        *SHORT_NAMES.named(_describe_taken_names(plane, written)),
     ):
         warn_of_assumption(execution, cause)
     for kind, key in sorted(assumed):

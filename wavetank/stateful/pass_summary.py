@@ -10,9 +10,11 @@ from wavetank.core.proofs.refinement import (
 )
 from wavetank.core.runs.run import Run
 from wavetank.core.support.brief import briefly, detail, joined, labelled, with_brief
+from wavetank.core.variants.restrictions import cluster_config
 from wavetank.engine.coverage import describe_limits
 from wavetank.invariants.checker import OVERLAP_KEY
 from wavetank.invariants.plurals import format_count, join_first
+from wavetank.manifests.inventory.differences import describe_differences
 from wavetank.manifests.inventory.unmodelled import Unmodelled, describe_unmodelled
 from wavetank.model.grouping import group_pairs
 from wavetank.search.assumptions.assumptions import LUCKIEST
@@ -181,6 +183,7 @@ def _details(totals: MachineTotals, is_verbose: bool) -> Iterator[str]:
             f"which Kubernetes allows there; for example, {example}"
         )
     yield from describe_ignored(totals.requests.unmodelled)
+    yield from totals.differences
     if totals.defers_built_ins and has_all:
         yield _MODEL_NOT_CHECKED
     if totals.cluster and (has_all or NO_MANIFESTS in totals.cluster):
@@ -235,6 +238,15 @@ def describe_gaps(totals: MachineTotals) -> Iterator[str]:
 def describe_ignored(found: Iterable[Unmodelled]) -> Iterator[str]:
     """Yield the lines on what the manifests declare and the model ignores."""
     return map(": ".join, describe_unmodelled(found, "succeed at once, or after hook_takes"))
+
+
+def describe_manifest_differences(setup: MachineSetup) -> tuple[str, ...]:
+    """Return the notes that ``check`` prints for the same objects."""
+    cluster = cluster_config(setup.start.config)
+    if cluster is None or setup.generates:
+        return ()
+    notes = dict.fromkeys(describe_differences(cluster.objects, cluster))
+    return tuple(f"unlike Kubernetes: {each}" for each in notes)
 
 
 def _format_counts(counts: dict[str, int]) -> str:

@@ -49,6 +49,7 @@ def describe_plain_run(test: str, machine: ModelMachine[Any]) -> str:
         *describe_accepted({*acceptances_of(machine)}),
         *describe_questions(totals.placement_questions),
         *describe_ignored(setup.unmodelled | machine._wavetank.kubectl_calls.unmodelled),
+        *totals.differences,
     ]
     if cluster:
         notes += describe_assumed_storage(cluster)
@@ -58,5 +59,6 @@ def describe_plain_run(test: str, machine: ModelMachine[Any]) -> str:
             notes.append(f"assumed to exist: {format_names(granted)}")
     facts += (labelled("assumed", sorted(totals.defaults)), *notes)
     brief = summarize(f"{test}: in one run, {describe_verdict(totals, 'its checks')}", facts)
+    assumed += sorted(totals.defaults)
     line = f"{test} ({run.model.name}): 1 run, {steps}; assumed {', '.join(assumed)}"
     return with_brief("; ".join((line, *notes)), "\n".join(brief))

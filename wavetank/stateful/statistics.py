@@ -47,6 +47,7 @@ from wavetank.stateful.options.subjects import Selection
 from wavetank.stateful.pass_summary import (
     describe_ended_checks,
     describe_gaps,
+    describe_manifest_differences,
     describe_totals,
     describe_unvaried,
 )
@@ -57,7 +58,7 @@ from wavetank.stateful.support.pass_warnings import (
     restart_causes,
     show_pass_warnings,
 )
-from wavetank.stateful.weak_passes import NAMED, note_gaps
+from wavetank.stateful.weak_passes import NAMED, note_differences, note_gaps
 from wavetank.stateful.written_workloads import describe_written_durations
 
 if TYPE_CHECKING:
@@ -126,6 +127,7 @@ class MachineTotals(Coverage):
     - ``declared_claims``: the names of the user's ``@always`` functions and their like.
     - ``fault_limits``, ``max_disturbances``: the options ``faults`` and ``max_disturbances``.
     - ``defaults``: the assumptions that may decide a claim, besides the ranges of durations.
+    - ``differences``: the notes on where the model is kinder to the manifests than Kubernetes.
     """
 
     machine: str
@@ -174,6 +176,7 @@ class MachineTotals(Coverage):
     fault_limits: Any = None
     max_disturbances: int = 0
     defaults: set[str] = field(factory=set)
+    differences: tuple[str, ...] = ()
     sequences: int = 0
     walked: bool = False
 
@@ -315,6 +318,7 @@ def count_user_code(machine: ModelMachine[Any]) -> None:
     if space := execution.setup.assumptions:
         plane = control_plane_of(execution.run.state)
         totals.defaults.update(describe_written_durations(space, plane))
+        note_differences(execution, totals.gaps, totals.defaults)
     totals.notes += tuple(e for e in describe_ended_checks(execution.run) if e not in totals.notes)
     if not totals.scripted_images <= totals.used_images:
         totals.used_images |= images_used_by(execution.run)
@@ -369,6 +373,7 @@ def totals_of(machine: Any, setup: MachineSetup) -> MachineTotals:
             has_assertions=own.has_assertions,
             is_real=bool(getattr(setup.start.config, "real_components", ())),
             assumptions=describe_unvaried(setup),
+            differences=describe_manifest_differences(setup),
             cluster=describe_cluster_source(machine, setup),
             confirms_with_z3=confirms_with_z3(machine),
             rule_options=own.rule_options,

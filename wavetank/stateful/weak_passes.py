@@ -47,11 +47,11 @@ from wavetank.model.faults import fault_label
 from wavetank.model.interface import Row
 from wavetank.report.explanation.autoscalers import autoscaler_of, explain_inactive_autoscaler
 from wavetank.search.assumptions.assumptions import Assumptions
-from wavetank.stateful.api_differences import api_differences_met
-from wavetank.stateful.early_recoveries import early_recoveries
+from wavetank.stateful.differences.controllers import describe_punctual_restarts
+from wavetank.stateful.differences.history import RunHistory
+from wavetank.stateful.differences.warned import WARNED
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.execution.run_status import RunMode, RunPhase
-from wavetank.stateful.model_differences import differences_met
 from wavetank.stateful.options.cluster_start import describe_bootstrap
 from wavetank.stateful.options.late_options import describe_late_options
 from wavetank.stateful.options.operation_claims import (
@@ -97,11 +97,7 @@ def note_gaps(execution: Execution[Any], gaps: Gaps) -> None:
     if setup.assumptions is not None:
         found += (*_option_gaps(execution, plane), *_load_gaps(plane), *_read_gaps(execution))
         found += _spare_node_gaps(execution, gaps)
-        start = control_plane_of(setup.start.state)
-        found += ((e, e) for e in differences_met(start, plane))
-        found += ((e, e) for e in api_differences_met(start, plane, execution.run.actions))
         found += () if "first run" in gaps else (("first run", ""), *_start_gaps(execution))
-        found += _early_recovery_gaps(execution, plane)
         found += _cold_start_gaps(execution, plane)
         found += ((e, e) for e in describe_ignored_startups(setup.assumptions, plane))
         has_ended = execution.phase is RunPhase.TEARDOWN or is_plain_test(execution.machine)
@@ -112,16 +108,16 @@ def note_gaps(execution: Execution[Any], gaps: Gaps) -> None:
         note_gap(gaps, key, cause)
 
 
-def _early_recovery_gaps(
-    execution: Execution[Any], plane: ControlPlane
-) -> Iterator[tuple[str, str]]:
-    """Any code that lets time pass can have a deadline, so a plain test or a rule counts as one."""
-    own = execution.definitions
-    timed = (each for each in execution.run.checker.invariants if each.within_seconds is not None)
-    has_deadline = own.deadlines or any(map(is_user_declared, timed))
-    if has_deadline or own.rules or is_plain_test(execution.machine):
-        start = control_plane_of(execution.setup.start.state)
-        yield from ((each, each) for each in early_recoveries(start, plane, execution.run.actions))
+def note_differences(execution: Execution[Any], gaps: Gaps, assumed: set[str]) -> None:
+    """Add the differences from Kubernetes that a run has met to its test's gaps and assumptions."""
+    start = control_plane_of(execution.setup.start.state)
+    initial = () if "initial objects" in gaps else start.config.objects
+    gaps["initial objects"] = ""
+    history = RunHistory(start, execution.plane, execution.silence_watch.silences, initial)
+    for difference in WARNED:
+        for key, cause in difference.gaps_in(history):
+            note_gap(gaps, key, cause)
+    assumed.update(describe_punctual_restarts(history))
 
 
 def _assertion_gaps(execution: Execution[Any]) -> Iterator[tuple[str, str]]:

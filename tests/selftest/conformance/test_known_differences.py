@@ -14,6 +14,7 @@ from tests.selftest.conformance.known_differences import (
 )
 from tests.support.real_programs import slow
 from wavetank.selftest.conformance.kubelet.suite import KubeletSuite
+from wavetank.stateful.differences.listed import EARLY, LISTED
 
 FILES = sorted(RECORDED.rglob("*.jsonl.gz"))
 OF_KUBELET = [path for path in FILES if path.name.startswith("kubelet")]
@@ -28,21 +29,23 @@ STRIDES = {"apiserver": 29, "cluster": 47, "validation": 23, "workloads": 2}
 
 def test_every_cause_describes_both_sides_and_names_existing_recordings():
     for cause in CAUSES:
-        assert cause.keys() - {"harmless", "warns"} == {"kubernetes", "model", "recordings"}
+        assert cause.keys() - {"harmless", "warns", "listed"} == {
+            "kubernetes",
+            "model",
+            "recordings",
+        }
         assert cause["recordings"] and cause["recordings"].keys() <= set(NAMES)
 
 
-def test_every_cause_is_either_harmless_or_warns():
-    for cause in CAUSES:
-        assert ("harmless" in cause) != ("warns" in cause), cause["kubernetes"]
-        assert cause.get("harmless") or cause.get("warns"), cause["kubernetes"]
+def test_every_listed_cause_has_its_row_in_the_manual():
+    listed = {each["listed"] for each in CAUSES if "listed" in each}
+    assert listed <= {each.name for each in (*LISTED, *EARLY)}
 
 
 @pytest.mark.slow
 def test_every_quoted_warning_exists():
     modules = (
-        *("stateful/api_differences", "stateful/model_differences"),
-        *("stateful/early_recoveries", "stateful/early_scheduling"),
+        *("stateful/differences/controllers", "stateful/differences/invalid_objects"),
         *("manifests/inventory/differences", "manifests/unsimulated"),
     )
     sources = ((files("wavetank") / f"{each}.py").read_text(encoding="utf-8") for each in modules)

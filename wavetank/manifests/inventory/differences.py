@@ -1,7 +1,7 @@
 """The features of an object for which the model is kinder than Kubernetes.
 
-``check`` and ``hunt`` disturb every workload, so they name all of these. A test warns only of those
-that one of its runs has used (``stateful/model_differences.py``).
+``check``, ``hunt`` and the summary of a test name all of these. Each has an entry in
+``stateful/differences/``.
 """
 
 from __future__ import annotations
@@ -32,10 +32,10 @@ def describe_differences(objects: Sequence[Any], config: KubeConfig) -> Iterator
         if isinstance(each, Deployment | StatefulSet):
             yield from _describe_missed_requeue(each)
         if isinstance(each, StatefulSet):
-            yield from describe_assumed_gate(each, config)
-            yield from describe_early_availability(each)
+            yield from describe_assumed_gate(each, config, "rolls out")
+            yield from _describe_early_availability(each)
         elif isinstance(each, Service):
-            yield from describe_automatic_hints(each)
+            yield from _describe_automatic_hints(each)
     yield from describe_unpinned_classes(objects)
     yield from describe_shared_local_claims(objects, config.assumed_objects)
 
@@ -51,32 +51,32 @@ def _describe_missed_requeue(owner: Deployment | StatefulSet) -> Iterator[str]:
         )
 
 
-def describe_assumed_gate(owner: StatefulSet, config: KubeConfig) -> Iterator[str]:
+def describe_assumed_gate(owner: StatefulSet, config: KubeConfig, verb: str) -> Iterator[str]:
     """Yield a note if a rollout depends on a feature gate that the user has not stated."""
     update = owner.spec.update_strategy.rolling_update
     if not (update and update.max_unavailable) or MAX_UNAVAILABLE_GATE in config.feature_gates:
         return
     if owner.spec.pod_management_policy == "Parallel" or resolve_max_unavailable(owner) > 1:
         yield (
-            f"StatefulSet {key_of(owner)} rolled out with maxUnavailable, which Kubernetes ignores "
+            f"StatefulSet {key_of(owner)} {verb} with maxUnavailable, which Kubernetes ignores "
             f"by default; set {MAX_UNAVAILABLE_GATE} as in your cluster, with --feature-gates or "
             "KubeConfig(feature_gates=...)"
         )
 
 
-def describe_early_availability(owner: StatefulSet) -> Iterator[str]:
+def _describe_early_availability(owner: StatefulSet) -> Iterator[str]:
     """Yield a note if a real controller may count a pod as available much later."""
     if (seconds := owner.spec.min_ready_seconds) > TOLERATED_SECONDS:
         yield (
-            f"StatefulSet {key_of(owner)} recovered early; Kubernetes 1.34 can wait twice its "
+            f"StatefulSet {key_of(owner)} may recover early; Kubernetes 1.34 can wait twice its "
             f"minReadySeconds, so allow another {seconds} s for each pod in deadlines"
         )
 
 
-def describe_automatic_hints(service: Service) -> Iterator[str]:
+def _describe_automatic_hints(service: Service) -> Iterator[str]:
     """Yield a note if the Service's zone hints can differ after a change of its endpoints."""
     if has_automatic_hints(service):
         yield (
-            f"the zone hints of Service {key_of(service)} were allocated again; with topology-mode "
+            f"the zone hints of Service {key_of(service)} are allocated again; with topology-mode "
             "Auto, Kubernetes may give a zone other endpoints, so prefer trafficDistribution"
         )

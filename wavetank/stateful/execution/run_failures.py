@@ -9,13 +9,15 @@ from typing import Any
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.invariant import InvariantViolation, Kind
 from wavetank.model.api.field_hints import add_field_hint
+from wavetank.stateful.differences.controllers import uncollected_orphans
+from wavetank.stateful.differences.history import RunHistory
+from wavetank.stateful.differences.silent_nodes import unnoticed_silences
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.execution.run_status import RunPhase
 from wavetank.stateful.execution.scripts import (
     MachineFailure,
 )
 from wavetank.stateful.execution.unsimulated_use import unsimulated_causes
-from wavetank.stateful.model_differences import uncollected_orphans
 from wavetank.stateful.options.own_invariants import (
     SubjectsFailed,
     invariant_that_raised,
@@ -69,7 +71,10 @@ def _missing_parts(execution: Execution[Any]) -> Iterator[str]:
     yield from unsimulated_causes(execution.gaps)
     if execution.setup.assumptions is not None:
         start = control_plane_of(execution.setup.start.state)
-        yield from uncollected_orphans(start, control_plane_of(execution.run.state))
+        history = RunHistory(start, execution.plane, execution.silence_watch.silences)
+        yield from uncollected_orphans(history)
+        if is_plain_test(execution.machine):  # it may have waited for the node to be noticed
+            yield from filter(None, unnoticed_silences(history))
     if is_plain_test(execution.machine):
         yield from execution.setup.omissions
 

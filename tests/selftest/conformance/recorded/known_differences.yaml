@@ -3,7 +3,8 @@
 # differing round of a scenario or line of a scene. tests/selftest/conformance/test_known_differences.py fails for
 # a difference that is not listed, and for a listed one that is gone.
 # `harmless` says why a difference cannot make a false claim pass, unless a test asserts that very detail
-# or depends on less than 5 s. Otherwise, `warns` quotes the warning of a test that encounters it.
+# or depends on less than 5 s. `warns` quotes the warning of a test that encounters it.
+# `listed` names the row in docs/kubernetes-model.md of a difference that gives no warning.
 # The kubelet's differences are the `differs` entries of wavetank/selftest/conformance/kubelet/stories.yaml.
 
 # -- Validation
@@ -40,7 +41,7 @@
     fresh/validation_9127: {LimitRange-1: [6], PersistentVolumeClaim-2: [11], CustomResourceDefinition-1: [50]}
 - kubernetes: Rejects a pod update whose new image changes the default of an omitted `imagePullPolicy`.
   model: Accepts it.
-  warns: changed the default imagePullPolicy
+  listed: default-pull-policy
   recordings:
     updates_1.34: {pods: [3]}
 - kubernetes: Rejects every resize of a pod with pod-level resources, in 1.34.
@@ -132,7 +133,7 @@
     storage_1.34: {raced-namesake: [7]}
 - kubernetes: Removes an object that gets its first finalizer between a deletion's read and write.
   model: Marks it for deletion.
-  warns: got its first finalizer
+  listed: first-finalizer
   recordings:
     storage_1.34: {raced-finalizer: [6, 7]}
 - kubernetes: Ends a watch with 504 while a conversion that its cache did not need at startup keeps failing.
@@ -181,12 +182,12 @@
     custom_1.34: {custom-apply-by-schema: [15, 39]}
 - kubernetes: Does not store the storage version's defaults for a write in another version, but adds them to each read.
   model: Stores them, so they outlast a change of the schema.
-  warns: may lose their defaults
+  listed: stored-defaults
   recordings:
     custom_1.34: {custom-stored-and-typed: [12]}
 - kubernetes: Polls for the last object of a terminating CustomResourceDefinition, so it finalizes the definition seconds later.
   model: Finalizes it at once.
-  warns: a long wait for its objects
+  listed: definition-back-off
   recordings:
     fresh/apiserver_2750: {definitions-2750-61: [17, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34]}
 - kubernetes: Leaves a pod without a phase if a status update omits it.
@@ -209,7 +210,7 @@
     fresh/cluster_2750: {namespaces-2750-0027: [4], namespaces-2750-0043: [4]}
 - kubernetes: Probably fires a StatefulSet's availability timer just after the snapshot, because repeated timers drift.
   model: Fires it in the snapshot's second.
-  warns: can wait twice its
+  listed: statefulset-min-ready
   recordings:
     fresh/cluster_2750: {sets-2750-0018: [3]}
 - kubernetes: Leaves the reason of `Progressing` while a stale `desired-replicas` stops a rollout (anomaly B20).
@@ -229,7 +230,7 @@
     fresh/workloads: {deployments-own-name-unseen-0009: [0], deployments-begins-empty-0012: [1]}
 - kubernetes: Keeps a non-numeric revision, and rejects such a rollback.
   model: Treats it as 0.
-  warns: needs a numeric revision
+  listed: rollback-annotation
   recordings:
     fresh/workloads: {deployments-annotated-with-nonsense-0011: [1], deployments-back-to-nonsense-0008: [1]}
 - kubernetes: Adopts a pod by a patch, which cannot conflict.
@@ -249,12 +250,12 @@
     fresh/workloads: {sets-bare-strategy-0001: [3], sets-bare-strategy-grows-0006: [3]}
 - kubernetes: In 1.34.3, fails to write the status of a Job that backs off beside ready pods, and so releases no pod.
   model: Writes it.
-  warns: until the Job's back-off ends
+  listed: job-keeps-deleted-pod
   recordings:
     fresh/workloads: {jobs-backs-off-beside-the-ready-0015: [0], jobs-shrinks-and-tells-0003: [2]}
 - kubernetes: Rejects the status of a Job that finishes without a start time, or has an index that both failed and succeeded.
   model: Writes it.
-  warns: Kubernetes rejects that status
+  listed: inconsistent-job-status
   recordings:
     fresh/workloads: {jobs-suspended-and-done-0014: [0], jobs-index-won-and-lost-0016: [0]}
 - kubernetes: Leaves the finalizer on a pod created for a finished Job until the next change.
@@ -279,17 +280,17 @@
     infrastructure_1.34: {crons-new-schedule-0059: [1]}
 - kubernetes: Starts a Job at another time on the day before a skipped midnight.
   model: Follows the wall clock.
-  warns: skips midnight
+  listed: skipped-midnight
   recordings:
     infrastructure_1.34: {crons-santiago-0083: [0]}
 - kubernetes: Does not replace an EndpointSlice that a finalizer holds.
   model: Replaces it.
-  warns: a finalizer held a deleted EndpointSlice
+  listed: held-endpoint-slice
   recordings:
     infrastructure_1.34: {endpoints-slice-leaving-0094: [1]}
 - kubernetes: Does not delete a new dependent during foreground deletion.
   model: Deletes it.
-  warns: during the foreground deletion of its owner
+  listed: late-dependent
   recordings:
     infrastructure_1.34: {owners-latecomer-0064: [1]}
 - kubernetes: Reports `ContentDeletionFailed` when a pod in a terminating namespace exceeds its grace period.
@@ -299,7 +300,7 @@
     infrastructure_1.34: {namespaces-pod-overdue-0011: [0]}
 - kubernetes: May taint one node for eviction as all become unreachable.
   model: Taints none.
-  warns: all nodes were unreachable
+  listed: all-nodes-unreachable
   recordings:
     infrastructure_1.34: {nodes-all-silent-0005: [2]}
 - kubernetes: Marks a claim `Lost` when its volume is deleted.
@@ -312,12 +313,12 @@
 
 - kubernetes: Gives freed capacity to another of two pending pods with equal priority.
   model: Breaks the tie the other way.
-  warns: a pod of equal priority
+  listed: equal-priority
   recordings:
     fresh/cluster_2750: {priorities-2750-0031: [5], priorities-2750-0047: [11]}
 - kubernetes: Does not requeue a pod for some events that satisfy its inter-pod affinity or anti-affinity.
   model: Requeues it.
-  warns: blocked by inter-pod affinity
+  listed: anti-affinity-requeue
   recordings:
     scenes_1.34: {"scheduler: who will not have it leaves": [2], "scheduler: one of two foes leaves": [3]}
     fresh/cluster_2701: {places-2701-0030: [12]}
@@ -338,17 +339,17 @@
     scenes_1.34: {"scheduler: the room of a deleted pod": [2]}
 - kubernetes: Backs off as after an error if there are no nodes.
   model: Retries when a node appears.
-  warns: a cluster without nodes
+  listed: first-node
   recordings:
     scenes_1.34: {"scheduler: no nodes": [2]}
 - kubernetes: Ignores a nominated pod's anti-affinity.
   model: Respects it.
-  warns: its anti-affinity kept another pod off its node
+  listed: nominated-anti-affinity
   recordings:
     scenes_1.34: {"scheduler: a nominated pod will not have it": [2]}
 - kubernetes: In 1.34, retries a preemptor while its last victim is being deleted (bug F22).
   model: Holds it back, as 1.35 does (pull request 134730).
-  warns: the deletion of a preempted pod was delayed
+  listed: second-preemption
   recordings:
     scenes_1.34:
       "scheduler: a victim is slow to be deleted": [3]

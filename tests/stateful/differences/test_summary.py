@@ -1,0 +1,74 @@
+"""The summary of a pass names the differences of its manifests, and a crash loop's jitter."""
+
+import pytest
+
+from tests.checks import small_inputs as small
+from tests.stateful.differences.runs import workload
+from tests.stateful.test_node_rules import app
+from wavetank import KubeConfig
+from wavetank.cli import main
+from wavetank.core.support.brief import briefly
+from wavetank.manifests.inventory.differences import describe_differences
+from wavetank.model.api.object_codec import decode_object
+from wavetank.stateful import KubeMachine
+from wavetank.stateful.plain_summary import describe_plain_run
+from wavetank.stateful.statistics import count_user_code, totals_of
+
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.filterwarnings("ignore::wavetank.stateful.WeakPassWarning"),
+]
+
+
+def summaries_of(cluster):
+    """Return the full and the brief form of a plain test's summary, and a machine's brief one."""
+    count_user_code(cluster)
+    plain = describe_plain_run("test", cluster)
+    lines = totals_of(type(cluster), cluster._wavetank.setup).describe()
+    return plain, *briefly([plain]), " ".join(briefly(lines))
+
+
+def test_a_note_on_the_manifests(start, is_met):
+    cluster = start(workload("StatefulSet", minReadySeconds=8 if is_met else 5))
+    for summary in summaries_of(cluster):
+        assert ("unlike Kubernetes: StatefulSet default/db may" in summary) is is_met
+
+
+def test_a_machine_has_the_note_only_if_it_passes(tmp_path, is_met):
+    service = app("db")[1]
+    service["metadata"]["annotations"] = {"service.kubernetes.io/topology-mode": "Auto"}
+    path = tmp_path / "db.yaml"
+    path.write_text(small.as_text([workload(), service]))
+
+    class Database(KubeMachine):
+        manifests = path
+
+    totals = totals_of(Database, Database()._wavetank.setup)
+    totals.has_failed = not is_met
+    assert ("zone hints" in " ".join(totals.describe())) is is_met
+
+
+def test_the_jitter_of_a_crash_loop(start, is_met):
+    cluster = start(workload())
+    [pod] = cluster.state.pods_of("db")
+    for _ in range(2 if is_met else 1):
+        assert cluster.inject("container_crashes", f"default/{pod.metadata.name}")
+        cluster.run_for(12)
+    for summary in summaries_of(cluster):
+        assert ("30 s of jitter" in summary) is is_met
+
+
+def test_anti_affinity_to_other_workloads(is_met):
+    selector = {"matchLabels": {"app": "web" if is_met else "db"}}
+    terms = [{"topologyKey": "kubernetes.io/hostname", "labelSelector": selector}]
+    affinity = {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": terms}}
+    owner = decode_object(app("db", affinity=affinity)[0])
+    assert any(describe_differences([owner], KubeConfig())) is is_met
+
+
+@pytest.mark.parametrize("command", ["check --quick", "hunt --steps 1 --jobs 1"])
+def test_commands_name_the_differences_of_their_input(tmp_path, monkeypatch, capsys, command):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "db.yaml").write_text(small.as_text([workload("StatefulSet", minReadySeconds=8)]))
+    main([*command.split(), "db.yaml"])
+    assert "twice its minReadySeconds" in " ".join(" ".join(capsys.readouterr()).split())

@@ -1,0 +1,44 @@
+"""One known difference between the model and Kubernetes."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator
+
+from attrs import frozen
+
+from wavetank.stateful.differences.history import RunHistory
+from wavetank.stateful.support.pass_warnings import NamedCause
+
+
+@frozen
+class Difference:
+    """A difference, with its row of the manual.
+
+    - ``name``: what users write in a warning filter. It does not change once released.
+    - ``run``, ``model``, ``kubernetes``: what meets it, and what each side then does, in Markdown.
+    - ``source``: the upstream code or issue. A path without a repository is in Kubernetes' own.
+    - ``detector``: yields a cause for each occurrence in a finished run.
+    - ``can_be_covered``: the detector yields "" for a run that had the outcome of Kubernetes. One
+      such run ends the test's warning.
+    """
+
+    name: str
+    run: str
+    model: str
+    kubernetes: str
+    source: str
+    detector: Callable[[RunHistory], Iterable[str]] | None = None
+    can_be_covered: bool = False
+
+    def named(self, causes: Iterable[str]) -> Iterator[str]:
+        """Yield the causes of warnings, each with this difference's name."""
+        for cause in causes:
+            named = NamedCause(cause)
+            named.name = self.name
+            yield named
+
+    def gaps_in(self, history: RunHistory) -> Iterator[tuple[str, str]]:
+        """Yield the key and the cause of each gap that the detector finds in a run."""
+        if self.detector is not None:
+            for cause in self.named(self.detector(history)):
+                yield self.name if self.can_be_covered else cause, cause

@@ -1,0 +1,279 @@
+"""The differences that no detector looks for. Only the manual reads these entries."""
+
+from __future__ import annotations
+
+from wavetank.stateful.differences.entry import Difference
+
+LISTED = (
+    Difference(
+        "automatic-zone-hints",
+        "Changes endpoints that have hints from `topology-mode: Auto`",
+        "Recalculates the hints",
+        "Keeps the existing hints while the zones are balanced enough, and may assign different "
+        "endpoints to a zone",
+        "k8s.io/endpointslice/topologycache",
+    ),
+    Difference(
+        "restarted-kubelet",
+        "Restarts a kubelet",
+        "Keeps its pods ready, as 1.35 does",
+        "Up to 1.34, makes its pods unready, so requests fail",
+        "feature gate ChangeContainerStatusOnKubeletRestart",
+    ),
+    Difference(
+        "ended-mirror-pod",
+        "Has a static pod that terminates, or an ordinary pod with a static pod's name",
+        "Replaces the terminated mirror pod after a reboot, and replaces the ordinary pod at once",
+        "Keeps the existing Pod object",
+        "pkg/kubelet/kubelet.go",
+    ),
+    Difference(
+        "shortened-grace-period",
+        "Shortens the grace period of a terminating pod",
+        "Kills the containers sooner",
+        "May let them run for the first grace period",
+        "kubernetes/kubernetes#83916",
+    ),
+    Difference(
+        "relabelled-revision",
+        "Relabels a StatefulSet's ControllerRevision",
+        "Removes the revision's owner reference if the selector no longer matches",
+        "Keeps the owner reference",
+        "pkg/controller/statefulset",
+    ),
+    Difference(
+        "daemonset-counts-deletions",
+        "Rolls out a DaemonSet that has adopted a pod",
+        "Respects `maxUnavailable`, unless you set `daemonset-counts-deletions` in "
+        "`KubeConfig.flags`",
+        "Can count a pod's deletion twice, and exceed `maxUnavailable` ([D22](reference/bugs.md))",
+        "pkg/controller/daemon",
+    ),
+    Difference(
+        "all-nodes-unreachable",
+        "Has two or more nodes, all unreachable for five minutes",
+        "Evicts no pod",
+        "May taint one node, and evict its pods",
+        "pkg/controller/nodelifecycle",
+    ),
+    Difference(
+        "late-dependent",
+        "Creates a dependent during its owner's foreground deletion",
+        "Deletes the dependent",
+        "May keep both until the owner or another dependent changes",
+        "pkg/controller/garbagecollector",
+    ),
+    Difference(
+        "held-endpoint-slice",
+        "Deletes an EndpointSlice that has a finalizer",
+        "Replaces the slice",
+        "Does not replace the slice while it exists",
+        "k8s.io/endpointslice",
+    ),
+    Difference(
+        "inconsistent-job-status",
+        "Has a Job that finishes without having started, or an index that both fails and succeeds",
+        "Writes the Job's status",
+        "Rejects the status, so the Job stalls",
+        "pkg/apis/batch/validation",
+    ),
+    Difference(
+        "skipped-midnight",
+        "Runs a CronJob on the day before its time zone skips midnight",
+        "Follows the wall clock",
+        "May start a Job on the wrong day",
+        "robfig/cron",
+    ),
+    Difference(
+        "rollback-annotation",
+        "Sets `deprecated.deployment.rollback.to` to a value that is not a number",
+        "Rolls back to the previous revision",
+        "Rejects the request",
+        "pkg/apis/apps/v1/conversion.go",
+    ),
+    Difference(
+        "second-preemption",
+        "Removes a pod or adds a node while the deletion of a preempted pod is delayed",
+        "Holds the preempting pod back",
+        "May start a second preemption in 1.34 ([F22](reference/bugs.md))",
+        "kubernetes/kubernetes#134730",
+    ),
+    Difference(
+        "quota-race",
+        "Has ReplicaSets that compete for a quota",
+        "Syncs one ReplicaSet after another",
+        "Has concurrent [workers](#workers), which may divide the quota differently",
+        "pkg/controller/replicaset",
+    ),
+    Difference(
+        "full-service-range",
+        "Adds Services, and ends with over 254",
+        "Assigns the addresses after its /24",
+        "Rejects a Service if the Service CIDR is full",
+        "pkg/registry/core/service",
+    ),
+    Difference(
+        "truncated-endpoints",
+        "Has an Endpoints object with over 1,000 addresses",
+        "Keeps all",
+        "May leave out the rest",
+        "pkg/controller/endpoint/endpoints_controller.go",
+    ),
+    Difference(
+        "default-pull-policy",
+        "Changes a pod's image, and with it the default of an omitted `imagePullPolicy`",
+        "Accepts the update",
+        "Rejects it",
+        "pkg/apis/core/validation",
+    ),
+    Difference(
+        "revision-with-spaces",
+        "Changes a ControllerRevision that no built-in workload owns",
+        "Accepts the change",
+        "Rejects a patch if the data was sent with spaces",
+        "pkg/apis/apps/validation",
+    ),
+    Difference(
+        "stored-defaults",
+        "Changes or removes a default in the storage schema of a CustomResourceDefinition with "
+        "several versions",
+        "Keeps the former defaults in all objects",
+        "Loses them in objects that were written in another version",
+        "k8s.io/apiextensions-apiserver/pkg/apiserver",
+    ),
+    Difference(
+        "first-finalizer",
+        "Deletes an object whose last write added its first finalizer, either seconds earlier "
+        "with a replicated etcd, or with the fault `suspend_handler`",
+        "Waits for the finalizer",
+        "Removes the object if the two requests overlap",
+        "k8s.io/apiserver/pkg/registry/generic/registry",
+    ),
+)
+"""These can make a false claim pass."""
+
+EARLY = (
+    Difference(
+        "crash-loop-jitter",
+        "Has a pod that becomes ready after `CrashLoopBackOff`",
+        "Restarts the container when its back-off ends",
+        "Restarts the container at the kubelet's next sync of the pod, several seconds later. "
+        "The jitter is up to 15 s in 1.34, and later up to half of the last wait, but at most "
+        "30 s.",
+        "pkg/kubelet/pod_workers.go",
+    ),
+    Difference(
+        "statefulset-min-ready",
+        "Has a StatefulSet pod that becomes available, with `minReadySeconds` above 5",
+        "Counts the pod as available after exactly `minReadySeconds`",
+        "Can take twice as long in 1.34",
+        "kubernetes/kubernetes#135428",
+    ),
+    Difference(
+        "anti-affinity-requeue",
+        "Unblocks a pending pod by removing or relabelling another pod, unless the pending pod "
+        "has anti-affinity terms that all match the other pod; or satisfies an affinity that "
+        "selects namespaces by label",
+        "Retries the pending pod at once",
+        "Retries it after up to 330 s in 1.34",
+        "kubernetes/kubernetes#135325",
+    ),
+    Difference(
+        "request-rate-limit",
+        "Writes over 230 objects of one kind between two Lease renewals, such as node heartbeats",
+        "Has no client rate limit",
+        "Sends 20 requests a second from each controller",
+        "kube-controller-manager --kube-api-qps",
+    ),
+    Difference(
+        "retry-rate-limit",
+        "Has the pods of over 15 ReplicaSets rejected in one second",
+        "Limits only the [retries](#retries) of each key",
+        "Also retries at most ten keys a second, after a burst of 100",
+        "k8s.io/client-go/util/workqueue",
+    ),
+    Difference(
+        "cordon-taint-retry",
+        "Has the fault `refuse_write` reject the update of a cordoned node's taint",
+        "Retries the update, unless you set `cordon-taint-skips-retry` in `KubeConfig.flags`",
+        "Waits until the Node next changes ([H20](reference/bugs.md))",
+        "pkg/controller/nodelifecycle",
+    ),
+    Difference(
+        "equal-priority",
+        "Frees room for only one of two pending pods with equal priority and different owners",
+        "Follows the order of its queue",
+        "May choose the other pod",
+        "pkg/scheduler/backend/queue",
+    ),
+    Difference(
+        "nominated-anti-affinity",
+        "Creates a pod that only the anti-affinity of a preempting pod keeps off a node",
+        "Respects the anti-affinity",
+        "May bind the new pod, and then preempt it too",
+        "pkg/scheduler/framework/runtime",
+    ),
+    Difference(
+        "first-node",
+        "Adds a node to a cluster that has pending pods and no nodes",
+        "Schedules the pods at once",
+        "Backs off for up to 10 s",
+        "pkg/scheduler/schedule_one.go",
+    ),
+    Difference(
+        "job-keeps-deleted-pod",
+        "Deletes one pod of a Job that has other ready pods",
+        "Removes the pod when it has stopped",
+        "Keeps the pod until the Job's back-off ends, in 1.34.3",
+        "kubernetes/kubernetes#139428",
+    ),
+    Difference(
+        "definition-back-off",
+        "Has a deleted CustomResourceDefinition that waits over ten minutes for its objects",
+        "Removes the definition with its last object",
+        "Backs off, after polling every 5 s at first",
+        "k8s.io/apiextensions-apiserver/pkg/controller/finalizer",
+    ),
+)
+"""These only make the model recover earlier, so they can make a missed deadline pass."""
+
+HARMLESS = (
+    Difference(
+        "stale-registration",
+        "Starts a kubelet whose first list request returns its Node",
+        "Does not register the Node, even if the response is stale",
+        "The Node is missing for longer in the model than in Kubernetes.",
+        "pkg/kubelet/kubelet_node_status.go",
+    ),
+    Difference(
+        "no-resync",
+        "Has an object that has stalled",
+        "Informers never resync, except for an object that a controller has [stopped "
+        "retrying](#retries)",
+        "The object stays stalled, whereas a real resync ends the stall after 12 to 24 hours.",
+        "kube-controller-manager --min-resync-period",
+    ),
+    Difference(
+        "daemonset-backoff",
+        "Deletes a DaemonSet",
+        "Immediately forgets the backoff for its failed pods",
+        "Kubernetes stores the backoff by the DaemonSet's UID, so a later DaemonSet does not "
+        "inherit the backoff there either.",
+        "pkg/controller/daemon",
+    ),
+    Difference(
+        "late-unmount-report",
+        "Mounts a volume that was just unmounted",
+        "A kubelet's late report of the unmounted volume can race with the next mount",
+        "That only adds a possible race. The runs without it are still possible.",
+        "pkg/kubelet/volumemanager",
+    ),
+    Difference(
+        "mirror-pod-uid",
+        "Has a static pod",
+        "Status updates of its mirror pod carry no UID",
+        "That only adds a possible race. The runs without it are still possible.",
+        "pkg/kubelet/status",
+    ),
+)
+"""These cannot make a false claim pass. The column ``kubernetes`` says why."""

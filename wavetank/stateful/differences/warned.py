@@ -1,0 +1,130 @@
+"""The differences that can make a false claim pass, and of which a test warns."""
+
+from __future__ import annotations
+
+from wavetank.stateful.differences import controllers, invalid_objects
+from wavetank.stateful.differences.entry import Difference
+from wavetank.stateful.differences.silent_nodes import unnoticed_silences
+
+# The objects alone show these, so they are named where a test loads or writes objects.
+
+SHARED_LOCAL_VOLUME = Difference(
+    "shared-local-volume",
+    "Has a ReadWriteMany or ReadOnlyMany PVC of a class with local disks",
+    "Provisions a volume on one node",
+    "Depends on the provisioner. By default, `rancher.io/local-path` leaves the PVC Pending.",
+    "rancher/local-path-provisioner",
+)
+UNPINNED_LOCAL_VOLUME = Difference(
+    "unpinned-local-volume",
+    "Has a StorageClass with local disks and `Immediate` binding",
+    "Puts a volume on the node of its first pod",
+    "The provisioner may choose any node",
+    "kubernetes-csi/external-provisioner",
+)
+SHORT_NAMES = Difference(
+    "short-generated-names",
+    "Adds a selector for a `pod-template-hash` that several workloads share, or a "
+    "StatefulSet whose pod names another workload has generated",
+    "Has [short hashes and names](#pod-names-and-hashes), which can collide",
+    "Has long hashes and random names",
+    "pkg/controller/controller_utils.go",
+)
+
+WARNED = (
+    Difference(
+        "statefulset-max-unavailable",
+        "Rolls out a StatefulSet whose `maxUnavailable` affects the rollout",
+        "Enables the feature gate `MaxUnavailableStatefulSet`, except in the complete cluster "
+        "of `serve` and operator hunts",
+        "Drops `maxUnavailable` by default, also in 1.36. To match your cluster, set the gate "
+        "with `KubeConfig.feature_gates` or `--feature-gates`. With the gate enabled, a "
+        "StatefulSet with `podManagementPolicy: Parallel` can keep a broken pod forever "
+        "(anomaly C11).",
+        "pkg/apis/apps/v1/defaults.go",
+        controllers.rollouts_with_assumed_gate,
+    ),
+    Difference(
+        "silent-node",
+        "Has a node that is silent for 40 to 60 s and stays Ready: it is partitioned, its "
+        "kubelet is stopped, or it crashes or reboots",
+        "Notices a silent node after 55 to 60 s, which is the worse case for a dead node",
+        "May mark the node and its pods not ready after 40 s. These times move with "
+        "`node-monitor-grace-period`. A machine does not warn if the model noticed a silent "
+        "node in another of its runs.",
+        "pkg/controller/nodelifecycle/node_lifecycle_controller.go",
+        unnoticed_silences,
+        can_be_covered=True,
+    ),
+    Difference(
+        "recreate-beside-ended-pod",
+        "Rolls out a `Recreate` Deployment that has a Failed or Succeeded pod",
+        "Starts the new pods when the last old one is gone",
+        "Up to 1.34, may miss the exit of the last old pod, and wait for another watch event or "
+        "the progress deadline",
+        "pkg/controller/deployment/deployment_controller.go",
+        controllers.recreations_beside_ended_pods,
+    ),
+    Difference(
+        "cronjob-new-schedule",
+        "Changes a CronJob's schedule",
+        "May start a missed run at once",
+        "Waits until the new schedule fires",
+        "pkg/controller/cronjob/cronjob_controllerv2.go",
+        controllers.changed_schedules,
+    ),
+    Difference(
+        "pod-rate-limit",
+        "Creates or deletes over 130 pods in one second",
+        "Has no client rate limit",
+        "Handles 20 a second, after a burst of 30",
+        "kube-controller-manager --kube-api-qps",
+        controllers.bursts_of_pods,
+    ),
+    Difference(
+        "raised-allocatable",
+        "Raises a Node's `allocatable` by a status write",
+        "Keeps the new value, so the node has more capacity",
+        "The kubelet resets `allocatable`",
+        "pkg/kubelet/nodestatus",
+        controllers.raised_allocatables,
+    ),
+    Difference(
+        "orphan-of-new-kind",
+        "Has an object whose owner does not exist, and then creates the "
+        "CustomResourceDefinition for the owner's kind",
+        "Keeps the object",
+        "Garbage-collects the object",
+        "pkg/controller/garbagecollector",
+        controllers.uncollected_orphans,
+    ),
+    Difference(
+        "uncompiled-cel",
+        "Has a CEL expression that wavetank cannot compile, in a policy, a webhook, a device "
+        "selector or an initial CustomResourceDefinition",
+        "Stores the object",
+        "Rejects the object if the expression is wrong",
+        "pkg/apis/admissionregistration/validation",
+        invalid_objects.doubtful_expressions,
+    ),
+    Difference(
+        "admin-access-label",
+        "Starts with a ResourceClaim that requests `adminAccess` without the Namespace's label",
+        "Stores the claim",
+        "Rejects it",
+        "pkg/registry/resource",
+        invalid_objects.forbidden_admin_access,
+    ),
+    Difference(
+        "owner-without-api-version",
+        "Has an owner reference with an empty `apiVersion`",
+        "Stores the object",
+        "Rejects it",
+        "k8s.io/apimachinery/pkg/api/validation",
+        invalid_objects.owners_without_version,
+    ),
+    SHARED_LOCAL_VOLUME,
+    UNPINNED_LOCAL_VOLUME,
+    SHORT_NAMES,
+)
+"""In the order of the manual."""
