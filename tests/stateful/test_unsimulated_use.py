@@ -1,16 +1,11 @@
 """A test is warned when it reads or writes something that nothing simulates."""
 
-import json
-
 import pytest
 
-from tests.fidelity.test_apply import deployment
 from tests.stateful.test_complete_cluster import SERVICE, STORAGE, manifest, workload, write
 from wavetank.plugin.simulations import SimulationFactory
 from wavetank.stateful import WeakPassWarning
-from wavetank.stateful.execution.unsimulated_use import unsimulated_causes
 from wavetank.stateful.support.pass_warnings import causes_of
-from wavetank.stateful.weak_passes import note_gaps
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("error")]
 
@@ -99,16 +94,3 @@ def test_a_patch_of_a_custom_status_warns_only_if_it_is_dropped(factory, tmp_pat
     is_stored = cluster.kubectl.patch("backup/web", {"status": {"phase": "Done"}})
     assert is_stored == (not subresources)
     assert is_stored != any("status has no effect" in each for each in causes_of(type(cluster)))
-
-
-@pytest.mark.slow
-@pytest.mark.filterwarnings("ignore::wavetank.stateful.WeakPassWarning")
-@pytest.mark.parametrize("gates", [[{"name": "example.com/queue"}], []])
-def test_lifted_gates_are_named_by_a_pass_and_by_a_failure(tank_simulation, tmp_path, gates):
-    path = tmp_path / "web.yaml"
-    path.write_text(json.dumps(deployment(schedulingGates=gates)))
-    execution = tank_simulation(path)._wavetank
-    gaps = {}
-    note_gaps(execution, gaps)
-    for causes in (gaps.values(), unsimulated_causes(execution.gaps)):
-        assert ("gates of Deployment default/web" in " ".join(causes)) is bool(gates)

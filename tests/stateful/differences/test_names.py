@@ -38,7 +38,7 @@ def test_a_cause_from_a_worker_keeps_its_name():
 @pytest.mark.parametrize(
     ("configured", "option", "shown"),
     [
-        ("default:.*", "default", BOTH),
+        ("default:.*", "default::FutureWarning", BOTH),
         ("ignore:silent-node", "default::FutureWarning", {"raised-allocatable"}),
         ("default", "ignore:raised-allocatable", {"silent-node"}),
         ("default", "ignore:test_db", set()),
