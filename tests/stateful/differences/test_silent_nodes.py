@@ -21,7 +21,7 @@ def silence(cluster, seconds, fault="cut_node", target="n1"):
     return cluster
 
 
-@pytest.mark.parametrize(("seconds", "warns"), [(39, False), (40, True), (50, True), (61, False)])
+@pytest.mark.parametrize(("seconds", "warns"), [(39, False), (40, True), (55, True), (61, False)])
 def test_a_partition(start, seconds, warns):
     found = warnings_of(silence(start(workload()), seconds))
     assert f"node n1 was silent for {seconds} s" in found if warns else not found
