@@ -12,18 +12,23 @@ with BLAKE2b. The encoding omits:
 
 Classes, fields and functions are encoded by their stored names (``stored_names.py``), so renaming
 one changes no digest either.
+
+A *tree digest* begins with ``TREE_PREFIX``. It replaces each long encoding by its hash, as a Merkle
+tree does, so that the digest of the next state hashes only what has changed.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from enum import Enum
 from functools import cache
 from hashlib import blake2b
+from itertools import chain
 from typing import Any
 
 import attrs
 
+from wavetank.model.chunks import MAX_UNCHUNKED_SIZE
 from wavetank.model.frozen_list import FrozenList
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.stored_names import (
@@ -38,14 +43,19 @@ DIGEST_BYTES = 8
 DIGEST_AS_FUNCTION_NAME = "function name"
 """The ``digest`` metadata of a required field that holds ``module:function``."""
 
+TREE_PREFIX = "tree:"
+
+_TREE_NODE_BYTES = 256
+"""A tree digest hashes encodings of this many bytes or more. Stored digests depend on the value."""
+
 _CACHE_CUTOFF_BYTES = 4096
 """Encodings of this many bytes or more stay in parts, so that no enclosing value copies them."""
 
 _MAX_CACHED = 50_000
-"""The maximum number of cached encodings, about ten megabytes."""
+"""The maximum number of cached encodings beyond twice those of one value: about ten megabytes."""
 
 _MAX_CACHED_PARTS = 500_000
-"""The maximum number of parts in the long ones among them. Most parts are shared."""
+"""The same limit for the parts of the long ones among them. Most parts are shared."""
 
 _Encoding = bytes | list["_Encoding"]
 """A value's bytes, or their parts in order."""
@@ -70,6 +80,25 @@ class _EncodingCache(dict[int, tuple[Any, _Encoding]]):
         self.part_count += len(parts)
         return parts
 
+    concatenate = join
+
+
+class _TreeEncodingCache(_EncodingCache):
+    """The encodings of a tree digest."""
+
+    __slots__ = ()
+
+    def join(self, parts: list[Any]) -> _Encoding:
+        """Return the encoding of a value that has these parts: their hash, if they are long."""
+        joined = b"".join(parts)
+        if len(joined) < _TREE_NODE_BYTES:
+            return joined
+        return b"H" + blake2b(joined, digest_size=DIGEST_BYTES).digest()
+
+    def concatenate(self, parts: list[Any]) -> _Encoding:
+        """Return the encoding of a segment. It has no hash: equal values differ in segments."""
+        return b"".join(parts)
+
 
 def digest(value: Any) -> str:
     """Return the digest of ``value`` as 16 hexadecimal digits.
@@ -81,20 +110,28 @@ def digest(value: Any) -> str:
 
 
 def make_caching_digest(
-    function_name: Callable[[str], str] = stored_program_name,
+    function_name: Callable[[str], str] = stored_program_name, *, as_tree: bool = False
 ) -> Callable[[Any], str]:
     """Return a faster :func:`digest` for values that share most parts, like the states of a run.
 
     It encodes each object only once, so the values must be immutable. ``function_name`` returns
     the text to encode for a ``module:function`` field; format 1 traces included the module.
     """
-    encodings = _EncodingCache(function_name)
+    encodings = (_TreeEncodingCache if as_tree else _EncodingCache)(function_name)
+    prefix = TREE_PREFIX if as_tree else ""
+    max_cached = max_parts = 0
 
     def digest_of(value: Any) -> str:
-        if len(encodings) > _MAX_CACHED or encodings.part_count > _MAX_CACHED_PARTS:
+        nonlocal max_cached, max_parts
+        if len(encodings) > max_cached or encodings.part_count > max_parts:
             encodings.clear()
             encodings.part_count = 0
-        return _hash_value(value, encodings)
+        is_first = not encodings
+        hashed = _hash_value(value, encodings)
+        if is_first:  # under fixed limits, a large value would empty the cache in every call
+            max_cached = _MAX_CACHED + 2 * len(encodings)
+            max_parts = _MAX_CACHED_PARTS + 2 * encodings.part_count
+        return prefix + hashed
 
     return digest_of
 
@@ -168,8 +205,7 @@ def _encode_class(value: Any, encodings: _EncodingCache) -> bytes:
 
 @_caching_encoder
 def _encode_sequence(value: Any, encodings: _EncodingCache) -> _Encoding:
-    parts = [_encoder_for(item.__class__)(item, encodings) for item in value]
-    return encodings.join([b"(%d:" % len(value), *parts])
+    return encodings.join([b"(%d:" % len(value), *_encode_contents(value, encodings)])
 
 
 @_caching_encoder
@@ -180,10 +216,25 @@ def _encode_set(value: Any, encodings: _EncodingCache) -> bytes:
 
 @_caching_encoder
 def _encode_mapping(value: Any, encodings: _EncodingCache) -> _Encoding:
-    parts = [
-        _encoder_for(part.__class__)(part, encodings) for item in value.items() for part in item
-    ]
-    return encodings.join([b"M%d:" % len(value), *parts])
+    return encodings.join([b"M%d:" % len(value), *_encode_contents(value, encodings)])
+
+
+def _encode_contents(value: Any, encodings: _EncodingCache) -> list[_Encoding]:
+    """Return the encodings of a collection's items, or those of its segments if it is large."""
+    if len(value) <= MAX_UNCHUNKED_SIZE or isinstance(value, tuple):
+        return _encode_items(value, encodings)
+    parts = []
+    for segment in value.segments():
+        key = -id(segment)  # the same tuple may be a value too, which has another encoding
+        if key not in encodings:
+            encodings[key] = segment, encodings.concatenate(_encode_items(segment, encodings))
+        parts.append(encodings[key][1])
+    return parts
+
+
+def _encode_items(value: Any, encodings: _EncodingCache) -> list[_Encoding]:
+    items: Iterable[Any] = chain.from_iterable(value.items()) if isinstance(value, dict) else value
+    return [_encoder_for(item.__class__)(item, encodings) for item in items]
 
 
 _ENCODERS: dict[type, Callable[[Any, _EncodingCache], _Encoding]] = {

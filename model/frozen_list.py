@@ -102,6 +102,11 @@ class FrozenList(Sequence[T], Generic[T]):
             ),
         )
 
+    def segments(self) -> Iterator[tuple[T, ...]]:
+        """Yield the items in order, as tuples that later versions of the list mostly share."""
+        for index, chunk in enumerate(self._chunks):
+            yield chunk.items if index else chunk.items[self._dropped :]
+
     def after(self, value: Any, key: Callable[[T], Any], until: Any = None) -> tuple[T, ...]:
         """Return the items whose ``key`` is above ``value`` and, if given, at most ``until``.
 

@@ -167,6 +167,10 @@ class FrozenMap(Generic[K, V], _Table[K, V]):
         """Return the keys updated to derive one map from the other, or None if that is unknown."""
         return _changed_keys_from_history(other, self) or _changed_keys_from_history(self, other)
 
+    def segments(self) -> Iterable[Mapping[K, V]]:
+        """Return the entries in order, as mappings that later versions of the map mostly share."""
+        return (self,)
+
     def _hashed(self) -> int:
         return hash(tuple(self.items()))
 
@@ -290,6 +294,10 @@ class _ChunkedFrozenMap(FrozenMap[K, V]):
     def keys_changed(self, other: FrozenMap[K, V]) -> Iterable[K] | None:
         """See :meth:`FrozenMap.keys_changed`. Without a history, compare the unshared chunks."""
         return super().keys_changed(other) or [key for key, _, _ in self.changes_from(other)]
+
+    def segments(self) -> Iterable[Mapping[K, V]]:
+        """See :meth:`FrozenMap.segments`."""
+        return [chunk.entries for chunk in self.chunks.chunks]
 
     def _hashed(self) -> int:
         return hash((len(self.chunks), self.chunks.total()))

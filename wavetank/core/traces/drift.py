@@ -19,7 +19,7 @@ from wavetank.core.support.deprecation import former_names
 from wavetank.core.support.imported_files import file_of_module, find_imported_files
 from wavetank.core.traces.trace import Trace
 from wavetank.core.traces.trace_file import needed_extensions
-from wavetank.model.digest import make_caching_digest
+from wavetank.model.digest import TREE_PREFIX, make_caching_digest
 from wavetank.model.interface import Action
 from wavetank.model.values import frozen
 
@@ -87,14 +87,16 @@ class DriftDetector:
         self._digest = (
             make_caching_digest(self._saved_name) if trace.version == 1 else make_caching_digest()
         )
+        self._tree_digest = make_caching_digest(as_tree=True)
 
     def differs(self, step: int, state: Any) -> bool:
         """Return whether ``state`` differs from the saved state after ``step`` (0: the start).
 
         Returns False if the trace has no digest of that state.
         """
-        saved = self._trace.digests and self._trace.digests[step]
-        if not saved or self._digest(state) == saved:
+        saved = self._trace.digests[step] if self._trace.digests else ""
+        digest = self._tree_digest if saved.startswith(TREE_PREFIX) else self._digest
+        if not saved or digest(state) == saved:
             return False
         return self._trace.version != 1 or not self._find_saved_names(step, state)
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from functools import cache
+from typing import Any
 
 from attrs import frozen
 
@@ -16,7 +17,7 @@ from wavetank.model.apiserver.watch_cache import (
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.grouping import group_pairs
-from wavetank.model.identity_cache import memoize_last_call
+from wavetank.model.identity_cache import memoize_last_call, memoize_recent_calls
 from wavetank.model.semantic_types import ProcessName
 from wavetank.report.model_views.objects import describe_changes
 
@@ -55,7 +56,18 @@ def _summarize_version(version: CachedObject | None) -> str:
 @memoize_last_call
 def _lister_of(store: Store) -> Callable[[str], Mapping[str, CachedObject]]:
     """Return a function that lists the stored objects of a stream, and caches the list."""
-    return cache(init_watch_cache(store.revision, store.keys.values()).list)
+    listers = [_lister_of_segment(each) for each in store.keys.segments()]
+
+    @cache
+    def list_stream(stream: str) -> Mapping[str, CachedObject]:
+        return dict(sorted(pair for each in listers for pair in each(stream).items()))
+
+    return list_stream
+
+
+@memoize_recent_calls(1024)
+def _lister_of_segment(segment: Mapping[str, Any]) -> Callable[[str], Mapping[str, CachedObject]]:
+    return cache(init_watch_cache(0, segment.values()).list)
 
 
 def watched_streams(plane: ControlPlane, process: ProcessName) -> list[str]:

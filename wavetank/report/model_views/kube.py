@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
+from typing import Any
 
 from wavetank.core.scene import Arrow, Card, Fact, Fate, Scene, Standing
 from wavetank.invariants.plurals import format_count
@@ -31,6 +32,7 @@ from wavetank.model.fault_impact import stops
 from wavetank.model.identity_cache import memoize_recent_calls
 from wavetank.model.interface import Action, Observation
 from wavetank.model.kubelet.kubelet import kubelet_process_name
+from wavetank.model.machines.machine import Machine
 from wavetank.model.semantic_types import ProcessName
 from wavetank.report.model_views.caches import watched_streams
 from wavetank.report.model_views.hosts import control_plane_cards
@@ -136,9 +138,13 @@ def _object_facts(plane: ControlPlane) -> Iterator[Fact]:
     yield Fact("clock", f"{plane.clock} s, revision {plane.store.revision}", minor=True)
     if plane.cut:
         yield Fact.listing("partitioned nodes", plane.cut, minor=True)
-    for kv in plane.store.keys.values():
-        if not isinstance(kv.value, Lease):
-            yield _fact_of(kv.value)
+    for segment in plane.store.keys.segments():
+        yield from _facts_of_segment(segment)
+
+
+@memoize_recent_calls(1024)
+def _facts_of_segment(segment: Mapping[str, Any]) -> list[Fact]:
+    return [_fact_of(kv.value) for kv in segment.values() if not isinstance(kv.value, Lease)]
 
 
 def _process_card(plane: ControlPlane, process: Process) -> Card:
@@ -176,8 +182,15 @@ def _process_facts(plane: ControlPlane, process: Process) -> Iterator[Fact]:
 
 def _node_card(plane: ControlPlane, name: str) -> Card:
     process = plane.processes[kubelet_process_name(name)]
-    machine = plane.machines[name]
     facts = [Fact("network", "partitioned")] if name in plane.cut else []
+    facts += _sandbox_facts(plane.machines[name])
+    standing = Standing.PLAIN if process.up else Standing.DOWN
+    return Card(node_lane(name), (*facts, *_process_facts(plane, process)), standing)
+
+
+@memoize_recent_calls(4096)
+def _sandbox_facts(machine: Machine) -> list[Fact]:
+    facts = []
     for sandbox in machine.pods.values():
         state = [sandbox.state, "ready" if sandbox.ready else "not ready"]
         if not sandbox.healthy:
@@ -192,8 +205,7 @@ def _node_card(plane: ControlPlane, name: str) -> Card:
                 brief=summary,
             )
         )
-    standing = Standing.PLAIN if process.up else Standing.DOWN
-    return Card(node_lane(name), (*facts, *_process_facts(plane, process)), standing)
+    return facts
 
 
 def kube_actor_lanes(action: Action) -> tuple[str, ...]:

@@ -7,12 +7,12 @@ the same as one that had the higher limit from the start, and its trace replays 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from functools import lru_cache
+from functools import lru_cache, reduce
 from typing import Any
 
 import attrs
 
-from wavetank.core.runs.run import Run
+from wavetank.core.runs.run import Run, is_large_cluster, remember_initial_state
 from wavetank.core.variants.restrictions import (
     ETCD_OPERATIONS,
     HOST_OPERATIONS,
@@ -66,8 +66,24 @@ def _apply_to_nested(value: Any, change: Callable[[Any], dict[str, Any]]) -> Any
 
 def _with_raised_limits(run: Run[Any], change: Callable[[Any], dict[str, Any]]) -> Run[Any]:
     granted = Run.resume(run)
-    granted.reconfigure(_apply_to_nested(run.config, change), _apply_to_nested(run.state, change))
+    config = _apply_to_nested(run.config, change)
+    granted.reconfigure(config, _apply_to_nested(run.state, change), change)
     return granted
+
+
+def reuse_warm_up(run: Run[Any]) -> None:
+    """Spare replays of a large cluster's run the warm-up: raise the limits of its first state."""
+    start, changes = run.origin
+    if not is_large_cluster(start):
+        return
+    cold = _cold_start(run, start.config)
+    # An object that is applied later can change how a cluster starts.
+    if reduce(_apply_to_nested, changes, cold) == _cold_start(run, run.config):
+        remember_initial_state(run.model, run.config, reduce(_apply_to_nested, changes, start))
+
+
+def _cold_start(run: Run[Any], config: Any) -> Any:
+    return run.model.start(with_cluster_config(config, warm_up=0))
 
 
 def allow_extra_fault(run: Run[Any], fault: str, rule: str = "") -> Run[Any]:
@@ -163,7 +179,7 @@ def changes_earlier_steps(run: Run[Any], granted: Run[Any], edit: Any) -> bool:
         return True
     if not needs_more_informers(edit) and any(each.kind == edit.kind for each in known):
         return False
-    cold = control_plane_of(run.model.start(with_cluster_config(granted.config, warm_up=0)))
+    cold = control_plane_of(_cold_start(run, granted.config))
     started = before.names[: len(cold.names)], before.streams[: len(cold.streams)]
     return (cold.names, cold.streams) != started
 

@@ -47,6 +47,7 @@ from wavetank.manifests.target_cluster import current_target_cluster
 from wavetank.report.explanation.failures import with_cause
 from wavetank.report.terminal import format_explanation
 from wavetank.search.assumptions.assumptions import Assumptions
+from wavetank.stateful.execution.budgets import reuse_warm_up
 from wavetank.stateful.execution.script_replay import (
     new_machine_from,
     run_script_on_new_machine,
@@ -196,6 +197,7 @@ def _build_trace(
 ) -> Trace:
     """``observed`` is a run that fails in the same way, with the queries of the failed check."""
     run, file = failure.run, source_file(failure.machine)
+    reuse_warm_up(run)
     if failure.is_built_in:
         needed = extensions_needed_by(run.model.name, run.findings[0].invariant, run.actions)
     else:
