@@ -1,4 +1,4 @@
-"""The plain tests that the benchmark times. They use only what 0.8.0 has too."""
+"""The plain tests that the benchmark times. They use only what earlier releases have too."""
 
 import json
 import os
@@ -8,8 +8,11 @@ from pathlib import Path
 
 import pytest
 
+import wavetank
+
 MANIFESTS = "fleet.yaml"
 LOG = "figures.jsonl"
+SECONDS_PER_DEPLOY = 24 * 3600 // 250
 
 
 @contextmanager
@@ -41,6 +44,33 @@ def test_rollouts(cluster):
     with timed("rollout", count):
         for number in range(count):
             roll_out(cluster, number)
+
+
+def deploy_and_idle(cluster, number):
+    """Play one of the 250 parts of the example's day."""
+    end = cluster.state.clock + SECONDS_PER_DEPLOY
+    name = f"app{number % int(os.environ['SERVICES'])}"
+    assert cluster.kubectl.set_image(name, f"{name}:v{number + 2}")
+    assert cluster.kubectl.rollout_status(name)
+    cluster.run_for(max(end - cluster.state.clock, 0))
+
+
+def test_deploys(cluster):
+    count = int(os.environ["DEPLOYS"])
+    with timed("claim and first deploy"):  # it fills caches, which a day does only once
+        cluster.claim(wavetank.requests_succeed("*"))
+        deploy_and_idle(cluster, 0)
+    with timed("deploy before the loss", count):
+        for number in range(count):
+            deploy_and_idle(cluster, 1 + number)
+    with timed("loss of a node"):
+        with cluster.unchecked():
+            assert cluster.inject("crash_node", "n2")
+            cluster.run_for(90)
+        cluster.run_for(SECONDS_PER_DEPLOY)  # its pods are evicted and replaced
+    with timed("deploy after the loss", count):
+        for number in range(count):
+            deploy_and_idle(cluster, 1 + count + number)
 
 
 def test_idle_day(cluster):

@@ -9,7 +9,8 @@ from attrs import field, frozen
 from hypothesis import given
 from hypothesis import strategies as st
 
-from wavetank.model.digest import digest
+from wavetank.model.digest import DIGEST_AS_FUNCTION_NAME, digest, make_caching_digest
+from wavetank.model.frozen_list import FrozenList
 from wavetank.model.frozen_map import FrozenMap
 
 VALUES = st.recursive(
@@ -30,11 +31,40 @@ class Member:
     cache: int = field(default=0, metadata={"digest": False})
 
 
+@frozen
+class Call:
+    program: str = field(metadata={"digest": DIGEST_AS_FUNCTION_NAME})
+
+
 @pytest.mark.slow
 @given(VALUES, VALUES)
 def test_different_values_have_different_digests(left, right) -> None:
     same = repr(left) == repr(right)  # True == 1 in Python, but they are different values
     assert (digest(left) == digest(right)) == same
+
+
+@pytest.mark.parametrize("as_tree", [False, True])
+def test_large_collections_have_one_digest_however_they_were_built(as_tree) -> None:
+    entries = {number: f"value {number}" for number in range(400)}
+    grown = FrozenMap()
+    for key, value in entries.items():
+        grown = grown.set(key, value)
+    digest_of = make_caching_digest(as_tree=as_tree)
+    whole = digest_of((grown, FrozenList(range(-70, 400)).drop(70)))
+    assert digest_of((FrozenMap(entries), tuple(range(400)))) == whole
+    assert digest_of((grown.set(200, "other"), tuple(range(400)))) != whole
+    assert digest_of((grown, FrozenList(range(399)).append(0))) != whole
+    assert whole == ("tree:57fdd02ee5488c3d" if as_tree else "979c2f26517356a7")
+
+
+def test_cache_outlasts_a_value_that_exceeds_its_limit(monkeypatch) -> None:
+    monkeypatch.setattr("wavetank.model.digest._MAX_CACHED", 3)
+    names = []
+    digest_of = make_caching_digest(lambda name: names.append(name) or name)
+    calls = tuple(Call(f"module:f{number}") for number in range(10))
+    for step in range(5):
+        digest_of((step, calls))
+    assert len(names) == len(calls)
 
 
 def test_cache_field_is_excluded_from_the_digest() -> None:

@@ -30,8 +30,10 @@ class EvidenceMatcher:
 
     def names(self, name: str) -> bool:
         """Return whether the evidence contains the name as a whole word."""
+        if not name or name not in self._evidence:  # compiling a pattern for each object is slow
+            return False
         bounded = rf"(?<![\w/.-]){re.escape(name)}(?![\w/-])"
-        return bool(name) and re.search(bounded, self._evidence) is not None
+        return re.search(bounded, self._evidence) is not None
 
     def of_fact(self, fact: Fact) -> bool:
         """Return whether the evidence names the object that the fact describes."""
