@@ -11,6 +11,7 @@ from attrs import frozen
 from wavetank.model.apiserver.watch_cache import (
     ALL_KINDS_STREAM,
     CachedObject,
+    WatchCache,
     init_watch_cache,
     split_stream_key,
 )
@@ -20,6 +21,11 @@ from wavetank.model.grouping import group_pairs
 from wavetank.model.identity_cache import memoize_last_call, memoize_recent_calls
 from wavetank.model.semantic_types import ProcessName
 from wavetank.report.model_views.objects import describe_changes
+
+_describe_changes = memoize_recent_calls(1024)(describe_changes)
+"""Many caches lack the same change, for many steps."""
+
+_list_watch_cache = memoize_last_call(WatchCache.list)
 
 
 @frozen
@@ -42,7 +48,7 @@ class StaleObject:
         old, new = self.cached.obj, self.stored.obj
         if old.metadata.uid != new.metadata.uid:
             return f"recreated as {new.metadata.uid}, but the cache has {old.metadata.uid}"
-        return f"has not seen {describe_changes(old, new) or 'the latest resourceVersion'}"
+        return f"has not seen {_describe_changes(old, new) or 'the latest resourceVersion'}"
 
     def versions(self) -> tuple[str, str]:
         """Return the cached resourceVersion and the stored one, as text."""
@@ -60,9 +66,14 @@ def _lister_of(store: Store) -> Callable[[str], Mapping[str, CachedObject]]:
 
     @cache
     def list_stream(stream: str) -> Mapping[str, CachedObject]:
-        return dict(sorted(pair for each in listers for pair in each(stream).items()))
+        return _merged(*filter(None, (each(stream) for each in listers)))
 
     return list_stream
+
+
+@memoize_recent_calls(1024)
+def _merged(*parts: Mapping[str, CachedObject]) -> Mapping[str, CachedObject]:
+    return dict(sorted(pair for each in parts for pair in each.items()))
 
 
 @memoize_recent_calls(1024)
@@ -94,21 +105,35 @@ def stale_watch_cache_objects(plane: ControlPlane, server: str) -> Iterator[Stal
     """Yield the objects that an API server's watch cache sees differently from etcd."""
     cache = plane.servers[server].cache
     if cache is not None:
-        yield from _diff_cache_with_store(plane, ALL_KINDS_STREAM, cache.list(ALL_KINDS_STREAM))
+        cached = _list_watch_cache(cache, ALL_KINDS_STREAM)
+        yield from _diff_cache_with_store(plane, ALL_KINDS_STREAM, cached)
 
 
 def _diff_cache_with_store(
     plane: ControlPlane, stream: str, cached: Mapping[str, CachedObject]
-) -> Iterator[StaleObject]:
-    stored = _lister_of(plane.store)(stream)
+) -> list[StaleObject]:
+    list_stream = _lister_of(plane.store)
+    of_kind = list_stream(stream.partition("@")[0])
+    return _stale_objects(stream, cached, list_stream(stream), of_kind)
+
+
+@memoize_recent_calls(4096)
+def _stale_objects(
+    stream: str,
+    cached: Mapping[str, CachedObject],
+    stored: Mapping[str, CachedObject],
+    of_kind: Mapping[str, CachedObject],
+) -> list[StaleObject]:
+    """``of_kind`` also has the stored objects that are outside the watch's field selector."""
+    stale = []
     for key in (*stored, *(key for key in cached if key not in stored)):
-        old, new = cached.get(key), stored.get(key)
-        if new is None and "@" in stream:  # it may exist outside the watch's field selector
-            new = _lister_of(plane.store)(stream.partition("@")[0]).get(key)
+        old = cached.get(key)
+        new = of_kind.get(key)
         if (
             old is None
             or new is None
             or old.resource_version != new.resource_version
             or (old.obj is not new.obj and old.obj != new.obj)
         ):
-            yield StaleObject(" ".join(split_stream_key(stream, key)), old, new)
+            stale.append(StaleObject(" ".join(split_stream_key(stream, key)), old, new))
+    return stale

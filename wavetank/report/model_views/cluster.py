@@ -9,6 +9,7 @@ from wavetank.invariants.plurals import format_count
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.node import ZONE_LABEL
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
+from wavetank.model.identity_cache import memoize_recent_calls
 from wavetank.model.kubelet.kubelet import kubelet_process_name
 from wavetank.model.semantic_types import NodeName, ProcessName
 from wavetank.report.model_views.caches import (
@@ -84,25 +85,8 @@ def _pod_rows_for_node(plane: ControlPlane, node: str, pods: list[Any]) -> Itera
     machine = plane.machines.get(node)
     sandboxes = {each.uid: each for each in machine.pods.values()} if machine else {}
     for pod in pods:
-        owner, sandbox = controller_of(pod), sandboxes.pop(pod.metadata.uid, None)
-        phase = "Terminating" if is_deleting(pod) else pod.status.phase
-        notes, actual_state = [], describe_actual_pod_state(plane, pod)
-        if phase == "Running":
-            notes.append("ready" if pod.status.ready else "not ready")
-        if sandbox is not None and (sandbox.state == "running") != (phase == "Running"):
-            notes.append(f"containers {sandbox.state}")
-        elif sandbox is None and phase == "Running" and not actual_state:
-            notes.append("no containers")
-        notes.extend(short_image(each.image) for each in pod.spec.containers[:1])
-        yield {
-            "object": object_name(pod),
-            "name": key_of(pod).removeprefix("default/"),
-            "phase": phase,
-            "note": ", ".join(notes),
-            **({"unready": True} if phase == "Running" and not pod.status.ready else {}),
-            **({"real": actual_state} if actual_state else {}),
-            "owner": f"{owner.kind} {owner.name}" if owner else "no owner",
-        }
+        sandbox = sandboxes.pop(pod.metadata.uid, None)
+        yield _pod_row(pod, sandbox, describe_actual_pod_state(plane, pod))
     for sandbox in sandboxes.values():
         if sandbox.state != "stopped":
             yield {
@@ -112,6 +96,29 @@ def _pod_rows_for_node(plane: ControlPlane, node: str, pods: list[Any]) -> Itera
                 "note": f"{sandbox.uid} still {sandbox.state}",
                 "owner": "not bound here in the API",
             }
+
+
+@memoize_recent_calls(16384)
+def _pod_row(pod: Any, sandbox: Any, actual_state: str) -> dict[str, Any]:
+    owner = controller_of(pod)
+    phase = "Terminating" if is_deleting(pod) else pod.status.phase
+    notes = []
+    if phase == "Running":
+        notes.append("ready" if pod.status.ready else "not ready")
+    if sandbox is not None and (sandbox.state == "running") != (phase == "Running"):
+        notes.append(f"containers {sandbox.state}")
+    elif sandbox is None and phase == "Running" and not actual_state:
+        notes.append("no containers")
+    notes.extend(short_image(each.image) for each in pod.spec.containers[:1])
+    return {
+        "object": object_name(pod),
+        "name": key_of(pod).removeprefix("default/"),
+        "phase": phase,
+        "note": ", ".join(notes),
+        **({"unready": True} if phase == "Running" and not pod.status.ready else {}),
+        **({"real": actual_state} if actual_state else {}),
+        "owner": f"{owner.kind} {owner.name}" if owner else "no owner",
+    }
 
 
 def cache_status(plane: ControlPlane) -> dict[str, Any]:
