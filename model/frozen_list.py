@@ -90,6 +90,11 @@ class FrozenList(Sequence[T], Generic[T]):
         chunk_index, dropped = divmod(self._dropped + count, _CHUNK_SIZE)
         return self._from_chunks(self._chunks[chunk_index:], dropped, self._size - count)
 
+    def segments(self) -> Iterator[tuple[T, ...]]:
+        """Yield the items in order, as tuples that later versions of the list mostly share."""
+        for index, chunk in enumerate(self._chunks):
+            yield chunk.items if index else chunk.items[self._dropped :]
+
     def since(self, position: int) -> Iterator[T]:
         """Iterate over the items from ``position`` on, without traversing the earlier ones."""
         chunk_index, start = divmod(self._dropped + max(position, 0), _CHUNK_SIZE)
@@ -101,11 +106,6 @@ class FrozenList(Sequence[T], Generic[T]):
                 chunk.items for chunk in islice(self._chunks, chunk_index + 1, None)
             ),
         )
-
-    def segments(self) -> Iterator[tuple[T, ...]]:
-        """Yield the items in order, as tuples that later versions of the list mostly share."""
-        for index, chunk in enumerate(self._chunks):
-            yield chunk.items if index else chunk.items[self._dropped :]
 
     def after(self, value: Any, key: Callable[[T], Any], until: Any = None) -> tuple[T, ...]:
         """Return the items whose ``key`` is above ``value`` and, if given, at most ``until``.
