@@ -56,10 +56,7 @@ from wavetank.model.etcd.requests import (
 from wavetank.model.etcd.watch_stream import WatchCreate, WatchResponse, is_empty_watch_range
 from wavetank.model.semantic_types import MemberId
 from wavetank.stateful.execution.execution import Execution
-from wavetank.stateful.support.rule_calls import (
-    rule_call,
-    rule_calls,
-)
+from wavetank.stateful.support.rule_calls import rule_call, rule_calls
 from wavetank.stateful.support.user_source import users_frame
 
 R = TypeVar("R")

@@ -189,3 +189,16 @@ def test_further_kinds_do_not_change_the_sample_of_a_stored_case():
     kills = [Injection(each, Interruption.KILL) for each in places]
     lost = [Injection(each, Interruption.LOST_REQUEST) for each in places]
     assert list(_sample(Random(1), lost + kills, 3))[:3] == Random(1).sample(kills, 3)
+
+
+@slow
+def test_a_look_at_a_worker_has_no_reply_that_could_be_lost(base):
+    class Shop(base):
+        faults = {"crash_node": 1}
+        max_disturbances = 3
+
+        @procedure(lost_replies=True)
+        def look(self):
+            assert self.workers.names()
+
+    assert "lost repl" not in run_test(Shop).partition("not tried")[0]
