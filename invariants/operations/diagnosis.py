@@ -168,6 +168,8 @@ def _reason_for_waiting(plane: ControlPlane, pod: Pod, reason: str) -> FailureRe
 
 def explain_unbound_claim(plane: ControlPlane, claim: PersistentVolumeClaim) -> str:
     """Return why the claim is unbound, or "" if it is bound or waits for its first consumer."""
+    if claim.status.phase == "Lost":
+        return f"it has lost its PersistentVolume {claim.spec.rest.get('volumeName')}"
     storage_class = storage_class_of(claim, plane.objects("StorageClass"))
     if claim.status.phase == "Bound" or waits_for_first_consumer(storage_class):
         return ""

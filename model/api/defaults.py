@@ -217,10 +217,14 @@ def set_deployment_defaults(obj: Deployment) -> Deployment:
 
 
 def set_stateful_set_defaults(obj: StatefulSet) -> StatefulSet:
-    """Default a StatefulSet, including its rolling update partition and volume claim templates."""
+    """Default a StatefulSet, including its rolling update partition and volume claim templates.
+
+    A strategy that states its type gets no ``rollingUpdate`` (``SetDefaults_StatefulSet``).
+    """
     spec = obj.spec
     strategy = spec.update_strategy
-    if strategy.type == "RollingUpdate" and strategy.rolling_update is None:
+    omits_type = strategy.type == "RollingUpdate" and "type" in strategy.rest
+    if omits_type and strategy.rolling_update is None:
         strategy = evolve(strategy, rolling_update=RollingUpdateStatefulSetStrategy())
     raw_claims: UntypedFields = FrozenMap({"volumeClaimTemplates": spec.volume_claim_templates})
     claims = with_struct_defaults(raw_claims, _SPEC_STRUCT_BY_KIND[obj.kind])[

@@ -20,13 +20,20 @@ from wavetank.model.cluster.controller_registry import KUBELET_PREFIX, component
 from wavetank.model.cluster.probe_needs import waits_for_service
 from wavetank.model.cluster.processes import with_sandbox
 from wavetank.model.cluster.quorums import lacks_quorum
+from wavetank.model.cluster.responses import probed_run
 from wavetank.model.evolve import evolve
 from wavetank.model.fault_impact import Impact
 from wavetank.model.faults import fault_rule
 from wavetank.model.grouping import group_pairs
 from wavetank.model.identity_cache import memoize_last_call, memoize_recent_calls
 from wavetank.model.interface import Action, Rule, Transition
-from wavetank.model.machines.container import ContainerRun, container_type_of, mark_exited
+from wavetank.model.kubelet.probes import READINESS
+from wavetank.model.machines.container import (
+    ContainerRun,
+    container_type_of,
+    containers_and_sidecars,
+    mark_exited,
+)
 from wavetank.model.machines.machine import Machine, Sandbox, with_containers
 from wavetank.model.semantic_types import NodeName, ObjectKey, ProcessName
 from wavetank.model.values import frozen
@@ -220,10 +227,34 @@ def _with_readiness(sandbox: Sandbox, ready: bool, now: int) -> Sandbox:
             return run
         if run.behaviour is None:
             return evolve(run, ready=ready, starting="")
+        if run.is_held_unready and run.probe_failed_at is not None:
+            run = evolve(run, probe_failed_at=now)
         # The kubelet marks a scripted container ready, if its probes succeed.
         return evolve(run, ready=run.ready and ready, is_held_unready=not ready)
 
     return with_containers(sandbox, tuple(map(changed, sandbox.containers)), now)
+
+
+def _lose_readiness(plane: ControlPlane, action: OfPod) -> ClusterTransition:
+    """Make a pod unready. Where probes are timed, they decide when it is ready after the fault."""
+    node, sandbox = next(_matching_sandboxes(plane, action.pod, _is_ready))
+    now = plane.node_time(node)
+    pod = plane.object("Pod", action.pod)
+    is_timed = plane.config.scripts_containers and sandbox.is_precise
+    containers = containers_and_sidecars(pod.spec) if pod and is_timed else ()
+    if any(each.readiness_probe for each in containers):
+        runs = (_with_failed_probe(run, now) for run in sandbox.containers)
+        sandbox = evolve(sandbox, containers=tuple(runs))
+    return Transition(with_sandbox(plane, node, _with_readiness(sandbox, False, now)))
+
+
+def _with_failed_probe(run: ContainerRun, now: int) -> ContainerRun:
+    """A container that becomes unready restarts its probe's timer; see ``probe_timers.py``."""
+    if run.stage == "init":
+        return run
+    if run.behaviour is None:
+        run = evolve(probed_run(run, now + 1), may_lose_readiness=True)
+    return evolve(run, probe_failed_at=now, probe_timers=run.probe_timers.set(READINESS, now))
 
 
 def _exit_first_container(
@@ -437,9 +468,7 @@ def container_rules() -> tuple[Rule[ControlPlane], ...]:
         fault_rule(
             "unwell pod",
             LoseReadiness,
-            _make_sandbox_step(
-                _is_ready, lambda sandbox, now: _with_readiness(sandbox, False, now)
-            ),
+            _lose_readiness,
             pod_choices,
             _unless_excluded(_sandbox_precondition(_is_ready, "the pod is not ready")),
             candidates=_running_pod_candidates(LoseReadiness),

@@ -27,6 +27,7 @@ from wavetank.model.controllers.persistent_volume import (
 )
 from wavetank.model.interface import Observation
 from wavetank.model.kubelet.kubelet import kubelet_process_name
+from wavetank.model.kubelet.status import NODE_SHUTDOWN_MESSAGE
 from wavetank.model.machines.observed import PodRejected
 from wavetank.model.scheduler.rejection import format_fit_error
 from wavetank.model.semantic_types import NodeName
@@ -324,7 +325,7 @@ def _pod_events(event: ApiEvent) -> EventRecords:
     if scheduled is not None and scheduled.status == "False":
         yield EventRecord(subject, scheduler, WARNING, "FailedScheduling", scheduled.message)
     disrupted = _changed_condition(event, "DisruptionTarget")
-    is_shut_down = pod.status.reason == "Terminated"  # a node's shutdown is no eviction
+    is_shut_down = disrupted and disrupted.message == NODE_SHUTDOWN_MESSAGE  # it is no eviction
     if disrupted is not None and disrupted.reason in _DISRUPTION_EVENTS and not is_shut_down:
         message = disrupted.message or pod.status.rest.get("message", disrupted.reason)
         if disrupted.reason == "DeletionByTaintManager":

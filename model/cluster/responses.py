@@ -21,7 +21,11 @@ from wavetank.model.kubelet.probes import probes_by_name
 from wavetank.model.kubelet.starting import container_named
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.machines.container import ContainerRun
-from wavetank.model.machines.container_timeline import with_response_time, with_unmet_needs
+from wavetank.model.machines.container_timeline import (
+    SIGTERM_EXIT_CODE,
+    with_response_time,
+    with_unmet_needs,
+)
 from wavetank.model.machines.machine import CpuShortage, Machine, Sandbox
 from wavetank.model.semantic_types import Moment, NodeName
 
@@ -71,7 +75,7 @@ def _responding(
     for run in sandbox.containers:
         since = now if takes_over and not run.ready else now + 1
         if takes_over and run.stage != "init":
-            run = _probed(run, since)
+            run = probed_run(run, since)
         if run.state == "running" and run.behaviour is not None:
             run = with_unmet_needs(run, unmet.get(run.name), since)
             if (shortage or sandbox.cpu_shortage) and run.name == server_of(pod).name:
@@ -98,8 +102,9 @@ def _can_probes_take_over(pod: Pod, sandbox: Sandbox, now: Moment) -> bool:
     )
 
 
-def _probed(run: ContainerRun, since: Moment) -> ContainerRun:
+def probed_run(run: ContainerRun, since: Moment) -> ContainerRun:
     """Return a container whose probes decide its readiness, also after a restart."""
     if run.state != "running":
         return evolve(run, probed_from=since)
-    return evolve(run, behaviour=Behaviour(), answers=(run.started_at or 0,), probed_from=since)
+    behaviour = Behaviour(sigterm_exit_code=None if run.ends_with is None else SIGTERM_EXIT_CODE)
+    return evolve(run, behaviour=behaviour, answers=(run.started_at or 0,), probed_from=since)

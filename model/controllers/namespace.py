@@ -5,7 +5,8 @@ kind from the API server, never from a cache, and removes its finalizer only whe
 empty. Pods are deleted first, so that objects that protect them, such as policies, remain until the
 last pod is gone (``OrderedNamespaceDeletion``, since Kubernetes 1.33). Content that takes longer,
 because of a grace period or a finalizer, is reported in the namespace's conditions and checked
-again later.
+again later. A pod that outlasts the grace periods without a finalizer, as on an unreachable node,
+is an error, so the controller backs off.
 """
 
 from __future__ import annotations
@@ -20,7 +21,7 @@ from wavetank.model.api.kind_table import KIND_TABLE
 from wavetank.model.api.kinds import kinds_from_crd
 from wavetank.model.api.meta import Condition, is_deleting, key_of
 from wavetank.model.api.namespace import Namespace
-from wavetank.model.api.pod import Pod
+from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.api.stored_kinds import NAMESPACED_STORED_KINDS
 from wavetank.model.apiserver.requests import Delete, Finalize, Get, List, Response, UpdateStatus
 from wavetank.model.client.controller import Controller, WatchEvent
@@ -30,6 +31,7 @@ from wavetank.model.client.effects import (
     Reconciling,
     is_error_except_not_found,
     requeue_after_error,
+    try_again,
 )
 from wavetank.model.client.view import View
 from wavetank.model.controllers.writes import send_writes
@@ -42,6 +44,11 @@ KUBERNETES_FINALIZER = "kubernetes"
 
 FINALIZER_ESTIMATE_SECONDS = 15
 """Estimated seconds until an object that waits for a finalizer is gone."""
+
+OVERDUE_PODS_MESSAGE = (
+    "Failed to delete all resource types, 1 remaining: "
+    "unexpected items still remain in namespace: {} for gvr: /v1, Resource=pods"
+)
 
 OK_CONDITION_REASONS = {
     "NamespaceDeletionDiscoveryFailure": "ResourcesDiscovered",
@@ -114,18 +121,22 @@ def reconcile(view: View, key: str) -> Reconciling:
             remaining[kind] = found
         if Pod.kind in remaining:
             break
+    estimate = estimate_deletion_seconds(
+        remaining, view.now - namespace.metadata.deletion_timestamp
+    )
+    failure = OVERDUE_PODS_MESSAGE.format(key) if remaining and not estimate else ""
     # While waiting for pods the controller has counted nothing, so the conditions report no
     # remaining content.
     conditions = namespace_deletion_conditions(
-        {} if Pod.kind in remaining else remaining, namespace.status.conditions, view.now
+        {} if Pod.kind in remaining else remaining, namespace.status.conditions, view.now, failure
     )
     if conditions != namespace.status.conditions:
         status = evolve(namespace.status, conditions=conditions)
         yield UpdateStatus(evolve(namespace, status=status), live.resource_version)
+    if failure:
+        return try_again("pods have outlasted their grace periods")
     if remaining:
-        return Reconciled(
-            estimate_deletion_seconds(remaining) // 2 + 1, f"objects remain: {', '.join(remaining)}"
-        )
+        return Reconciled(estimate // 2 + 1, f"objects remain: {', '.join(remaining)}")
     finalizers = tuple(name for name in namespace.spec.finalizers if name != KUBERNETES_FINALIZER)
     response: Response = yield Finalize(
         key, finalizers, namespace.metadata.uid, namespace.spec.finalizers
@@ -135,17 +146,23 @@ def reconcile(view: View, key: str) -> Reconciling:
     return Reconciled(note="the Namespace is empty")
 
 
-def estimate_deletion_seconds(left: Mapping[str, tuple[Any, ...]]) -> int:
-    """Estimate the seconds until the remaining objects are gone."""
-    return max(
-        obj.metadata.deletion_grace_period_seconds or FINALIZER_ESTIMATE_SECONDS
-        for objects in left.values()
-        for obj in objects
-    )
+def estimate_deletion_seconds(left: Mapping[str, tuple[Any, ...]], waited: int) -> int:
+    """Estimate the seconds until the remaining objects are gone, or return 0 if pods are overdue.
+
+    Models ``estimateGracefulTermination``. The grace periods are those of the pods' specs, and
+    count from the deletion of the namespace, which was ``waited`` seconds ago.
+    """
+    pods = left.get(Pod.kind, ())
+    graces = (each.spec.termination_grace_period_seconds for each in pods if not is_terminal(each))
+    grace: int = max(graces, default=0)
+    if max(waited, 0) < grace:
+        return grace
+    is_overdue = pods and not any(each.metadata.finalizers for each in pods)
+    return 0 if is_overdue else FINALIZER_ESTIMATE_SECONDS
 
 
 def namespace_deletion_conditions(
-    left: Mapping[str, tuple[Any, ...]], had: tuple[Condition, ...], now: int
+    left: Mapping[str, tuple[Any, ...]], had: tuple[Condition, ...], now: int, failure: str = ""
 ) -> tuple[Condition, ...]:
     """Return the namespace's conditions for the objects ``left``; ``had`` are the previous ones."""
     counts = ", ".join(f"{kind} has {len(objects)}" for kind, objects in left.items())
@@ -162,6 +179,9 @@ def namespace_deletion_conditions(
     ):
         if details:
             by_type[type] = Condition(type, "True", now, reason, f"left: {details}")
+    if failure:
+        type = "NamespaceDeletionContentFailure"
+        by_type[type] = Condition(type, "True", now, "ContentDeletionFailed", failure)
     by_type = {each.type: each for each in had} | by_type  # others' conditions keep their places
     since = {(each.type, each.status): each.last_transition_time for each in had}
     return tuple(

@@ -45,9 +45,14 @@ from wavetank.model.api.volume_binding import (
     waits_for_first_consumer,
     with_claim_ref,
 )
-from wavetank.model.apiserver.requests import Create, Get, Response, UpdateStatus
+from wavetank.model.apiserver.requests import Create, Get, Response, Update, UpdateStatus
 from wavetank.model.client.controller import Controller, WatchEvent
-from wavetank.model.client.effects import Reconciled, Reconciling, try_again
+from wavetank.model.client.effects import (
+    Reconciled,
+    Reconciling,
+    is_error_except_not_found,
+    try_again,
+)
 from wavetank.model.client.flags import BINDER_PERIOD_FLAG, FULL_STATUS_FLAG
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
@@ -55,7 +60,7 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import program
 from wavetank.model.semantic_types import ProcessName
 
-AVAILABLE, BOUND, RELEASED = "Available", "Bound", "Released"
+AVAILABLE, BOUND, RELEASED, LOST = "Available", "Bound", "Released", "Lost"
 
 WAITS_FOR_CONSUMER, NO_VOLUME = "waiting for the first consumer", "no matching PersistentVolume"
 """The notes of a reconcile that leaves a claim unbound."""
@@ -72,14 +77,16 @@ def reconcile(view: View, key: str) -> Reconciling:
     claim = view.get(PersistentVolumeClaim, key)
     if claim is None:
         return None
-    if claim.status.phase == BOUND:
+    named = claim.spec.rest.get("volumeName")
+    if claim.status.phase == BOUND and not _is_without_volume(view, claim):
         if pinned := _volume_on_consumer_node(view, claim):
             updated: Response = yield view.update(pinned)
             if not updated.ok:
                 return try_again(updated.reason)
         return (yield from _restore_bind_annotation(view, claim))
+    if named and _was_bound(view, claim):
+        return (yield from _sync_lost_claim(view, claim, named))
     storage_class = storage_class_of(claim, view.list(StorageClass))
-    named = claim.spec.rest.get("volumeName")
     if (
         view.flag(FULL_STATUS_FLAG)
         and storage_class
@@ -115,20 +122,55 @@ def reconcile(view: View, key: str) -> Reconciling:
         response = yield view.update(bound)
         claim, version = response.obj, response.resource_version
     if response.ok:
-        response = yield UpdateStatus(
-            evolve(
-                claim,
-                status=VolumeStatus(
-                    BOUND, rest=claim.status.rest.update(bound_claim_status_fields(volume))
-                ),
-            ),
-            version,
-        )
+        response = yield UpdateStatus(evolve(claim, status=_bound_status(claim, volume)), version)
     return (
         Reconciled(note=f"bound to PersistentVolume {name}")
         if response.ok
         else try_again(response.reason)
     )
+
+
+def _bound_status(claim: PersistentVolumeClaim, volume: PersistentVolume) -> VolumeStatus:
+    return VolumeStatus(BOUND, rest=claim.status.rest.update(bound_claim_status_fields(volume)))
+
+
+def _is_without_volume(view: View, claim: PersistentVolumeClaim) -> bool:
+    """Return whether the claim names a volume that is not cached, or does not refer to it."""
+    name = claim.spec.rest.get("volumeName")
+    volume = view.get(PersistentVolume, name or "")
+    return bool(name) and (volume is None or claim_ref_of(volume)[1] != claim.metadata.uid)
+
+
+def _was_bound(view: View, claim: PersistentVolumeClaim) -> bool:
+    """A user who removes the annotation of a lost claim lets it bind like a new one."""
+    is_marked = BIND_COMPLETED_ANNOTATION in claim.metadata.annotations
+    if claim.status.phase == LOST:
+        return is_marked or not view.flag(FULL_STATUS_FLAG)
+    return claim.status.phase == BOUND
+
+
+def _sync_lost_claim(view: View, claim: PersistentVolumeClaim, name: str) -> Reconciling:
+    """Bind a claim to its volume again, or mark it Lost if that is gone or taken.
+
+    Models ``syncBoundClaim``. A claimRef without the claim's UID counts as taken. The real cache
+    has the binder's own writes at once, so the volume is read from the API server here.
+    """
+    response: Response = yield Get(PersistentVolume.kind, name)
+    volume = response.obj if response.ok else None
+    if volume and not volume.spec.rest.get("claimRef"):
+        response = yield Update(with_claim_ref(volume, claim), response.resource_version)
+        volume = response.obj if response.ok else None
+    if is_error_except_not_found(response):
+        return try_again(response.reason)
+    if volume and claim_ref_of(volume)[1] == claim.metadata.uid:
+        status = _bound_status(claim, volume)
+    else:
+        rest = claim.status.rest.discard("accessModes").discard("capacity")
+        status = VolumeStatus(LOST, rest=rest)
+    if status == claim.status:
+        return Reconciled(view.flag(BINDER_PERIOD_FLAG))
+    response = yield view.update_status(evolve(claim, status=status))
+    return None if response.ok else try_again(response.reason)
 
 
 def _volume_on_consumer_node(view: View, claim: PersistentVolumeClaim) -> PersistentVolume | None:
@@ -267,9 +309,10 @@ def bound_claim_status_fields(volume: PersistentVolume) -> UntypedFields:
 
 
 def _keys_for_event(view: View, event: WatchEvent) -> tuple[str, ...]:
-    """A volume wakes only the claim that it names (``syncVolume``). Others await their resync.
+    """A volume wakes only a claim that it names or leaves (``syncVolume``, ``deleteVolume``).
 
-    A claim that waits for its consumer has no timer, so a change of a class stands for its resync.
+    Others await their resync. A claim that waits for its consumer has no timer, so a change of a
+    class stands for its resync.
     """
     if event.kind == Pod.kind:
         pods = (pod for pod in (event.obj, event.old) if pod and pod.spec.node_name)
@@ -280,7 +323,10 @@ def _keys_for_event(view: View, event: WatchEvent) -> tuple[str, ...]:
         )
         return (event.key, *claimed_volumes)
     if event.kind == PersistentVolume.kind:
-        key = claim_ref_of(event.obj)[0]
+        key, uid = claim_ref_of(event.obj)
+        old_key, old_uid = claim_ref_of(event.old or event.obj)
+        if old_uid and (event.type == "DELETED" or uid != old_uid):
+            return tuple(filter(None, (event.key, old_key, key)))
         claim = view.get(PersistentVolumeClaim, key)
         has_work = claim and (claim.status.phase != BOUND or _volume_on_consumer_node(view, claim))
         return (event.key, key) if has_work else (event.key,)

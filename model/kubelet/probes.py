@@ -89,12 +89,12 @@ def evaluate_probes(container: Container, run: ContainerRun, now: int) -> ProbeR
         )
         liveness_failures = [when for when, succeeded in liveness_changes if not succeeded]
     if container.readiness_probe is not None:
-        base = timers.get(READINESS, started_up)
+        base, since = timers.get(READINESS, started_up), started_up
+        if run.probe_failed_at is not None:
+            since = max(since, run.probe_failed_at + 1)
         readiness_changes = [
-            (started_up, was_ready),
-            *probe_transitions(
-                container.readiness_probe, container, run, base, started_up, READINESS
-            ),
+            (started_up, was_ready and run.probe_failed_at is None),
+            *probe_transitions(container.readiness_probe, container, run, base, since, READINESS),
         ]
     ready = [succeeded for when, succeeded in readiness_changes if when <= now][-1]
     ready = ready and not run.is_held_unready

@@ -13,7 +13,7 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Observation
 from wavetank.model.machines.container import StopReason
 from wavetank.model.machines.container_timeline import (
-    SIGKILL_EXIT_CODE,
+    exit_code_if_evicted,
     exit_due_containers,
     schedule_graceful_stop,
 )
@@ -95,7 +95,7 @@ class StopContainer(StopCommand):
 
 @frozen
 class EvictPod(StopCommand):
-    """Command that kills all containers of a pod, which takes one second.
+    """Command that stops all containers of a pod at once, which takes one second.
 
     - ``uid``: the pod's UID.
     - ``now``: the current time on the node's clock.
@@ -167,7 +167,7 @@ def execute_command(machine: Machine, command: MachineCommand) -> CommandResult:
         case EvictPod(uid, now, why):
             existing = machine.pods[uid]
             runs = tuple(
-                evolve(run, ends_at=now + 1, ends_with=SIGKILL_EXIT_CODE, ends_for="")
+                evolve(run, ends_at=now + 1, ends_with=exit_code_if_evicted(run), ends_for="")
                 if run.state == "running"
                 else run
                 for run in existing.containers

@@ -75,6 +75,8 @@ class ContainerRun:
       that make another container unready apply to it too.
     - ``is_held_unready``: a fault or a missing quorum keeps it from answering, until the drivers
       release it. Its probes then decide again.
+    - ``probe_failed_at``: the start of the fault that fails its readiness probe, and afterwards the
+      end of that fault; None if there was none. Only later probes count.
 
     The last fields are set only under ``KubeConfig.precise_kubelet``, as ``is_precise`` records.
 
@@ -114,6 +116,7 @@ class ContainerRun:
     probed_from: Moment | None = None
     may_lose_readiness: bool = field(default=False, metadata={"digest": False})
     is_held_unready: bool = False
+    probe_failed_at: Moment | None = None
     image: str = field(default="", metadata=UNDIGESTED_STATE)
     mounted_at_start: FrozenMap[str, Revision] | None = field(
         default=None, metadata=UNDIGESTED_STATE
@@ -160,6 +163,7 @@ def mark_started(
         started_at=now,
         answered_in=(),
         unmet_needs=(),
+        probe_failed_at=run.probe_failed_at if run.is_held_unready else None,
         signalled_at=None,
         starts_at=None,
         ends_with=code if runs_to_completion else None,

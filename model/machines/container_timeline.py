@@ -164,6 +164,18 @@ def schedule_graceful_stop(run: ContainerRun, hook: int, grace: int, now: int) -
     return evolve(run, ends_at=now + stop_after, ends_with=code, ends_for="")
 
 
+def exit_code_if_evicted(run: ContainerRun) -> int:
+    """Return a container's exit code in a node-pressure eviction.
+
+    A hard threshold overrides the grace period (``immediateEvictionGracePeriodSeconds``), so the
+    container has only the minimum time between SIGTERM and SIGKILL.
+    """
+    behaviour = run.behaviour
+    if behaviour is None or behaviour.stops_in not in range(MIN_GRACE_PERIOD_SECONDS):
+        return SIGKILL_EXIT_CODE
+    return behaviour.sigterm_exit_code or 0
+
+
 def next_container_exit_time(machine: Machine) -> int | None:
     """Return the time of the next scheduled container exit on the machine, or None."""
     return _next_exit_time(machine.pods)

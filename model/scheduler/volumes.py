@@ -178,6 +178,11 @@ def pre_filter_volume_binding(pod: Pod, snapshot: Snapshot) -> CachedStorage | R
             gone = "not found" if claim is None else "is being deleted"
             return unresolvable_rejection(f'persistentvolumeclaim "{name}" {gone}')
         volume = claim.spec.rest.get("volumeName")
+        if claim.status.phase == "Lost":
+            return unresolvable_rejection(
+                f'persistentvolumeclaim "{claim.metadata.name}" bound to non-existent '
+                f'persistentvolume "{volume}"'
+            )
         if claim.status.phase != "Bound":
             if volume or not waits_for_first_consumer(storage_class_of(claim, storage.classes)):
                 return unresolvable_rejection("pod has unbound immediate PersistentVolumeClaims")

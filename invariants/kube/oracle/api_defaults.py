@@ -38,7 +38,11 @@ _DEFAULTS_TABLE: Mapping[str, Mapping[str, Any]] = {
         "whenDeleted": "Retain",
         "whenScaled": "Retain",
     },
-    "DeploymentStrategy StatefulSetUpdateStrategy DaemonSetUpdateStrategy": {
+    "StatefulSetUpdateStrategy": {
+        "rollingUpdate": lambda it: None if it.get("type") else {},
+        "type": "RollingUpdate",
+    },
+    "DeploymentStrategy DaemonSetUpdateStrategy": {
         "type": "RollingUpdate",
         "rollingUpdate": lambda it: {} if it["type"] == "RollingUpdate" else None,
     },

@@ -217,8 +217,9 @@ def simulate_probes(container: Container, run: ContainerRun) -> ProbeTimeline:
         return ProbeTimeline((), killed, grace, started)
     if READINESS not in probes:
         return ProbeTimeline(((started, True),), killed, grace, started)
-    turns = _probe_transitions(probes[READINESS], run, timers.get(READINESS, started), started)
-    if was_ready:
+    since = started if run.probe_failed_at is None else max(started, run.probe_failed_at + 1)
+    turns = _probe_transitions(probes[READINESS], run, timers.get(READINESS, started), since)
+    if was_ready and run.probe_failed_at is None:
         return ProbeTimeline(((started, True), *turns), killed, grace, started)
     return ProbeTimeline(tuple(turns), killed, grace, started)
 

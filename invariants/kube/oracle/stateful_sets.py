@@ -11,7 +11,7 @@ from functools import partial
 from typing import Any
 
 from wavetank.invariants.kube.oracle.names import REVISION_HASH_LABEL
-from wavetank.invariants.kube.oracle.pods import has_been_ready_for, is_ready
+from wavetank.invariants.kube.oracle.pods import has_been_ready_for, is_ready, is_terminal
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.stateful_set import MAX_UNAVAILABLE_GATE, StatefulSet
@@ -71,8 +71,19 @@ def max_unavailable(owner: StatefulSet) -> int:
     return max(amount or 1, 1)
 
 
-def expected_status_counts(owner: StatefulSet, pods: Sequence[Pod], now: int) -> dict[str, int]:
-    """Return the status counters that these pods imply, given the revisions in the status."""
+def expected_status_counts(
+    owner: StatefulSet, pods: Sequence[Pod], now: int, deleted: Sequence[str] = ()
+) -> dict[str, int]:
+    """Return the status counters that these pods imply, given the revisions in the status.
+
+    ``deleted`` has a pod's key for each deletion in this sync. One for an update lowers
+    ``currentReplicas``. One of a surplus pod, or the first of a terminal pod, does not.
+    """
+    replaced = sum(
+        max(0, deleted.count(key_of(pod)) - is_terminal(pod))
+        for pod in pods
+        if deleted and parse_ordinal(pod.metadata.name) in desired_ordinals(owner)
+    )
     ready = [pod for pod in pods if pod.status.phase == "Running" and is_ready(pod)]
     revisions = [p.metadata.labels.get(REVISION_HASH_LABEL) for p in pods if not is_deleting(p)]
     seconds = owner.spec.min_ready_seconds
@@ -81,7 +92,7 @@ def expected_status_counts(owner: StatefulSet, pods: Sequence[Pod], now: int) ->
         "ready_replicas": len(ready),
         "available_replicas": sum(has_been_ready_for(pod, seconds, now) for pod in ready),
         "updated_replicas": revisions.count(owner.status.update_revision),
-        "current_replicas": revisions.count(owner.status.current_revision),
+        "current_replicas": max(0, revisions.count(owner.status.current_revision) - replaced),
         "observed_generation": owner.metadata.generation,
     }
 

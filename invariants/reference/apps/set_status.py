@@ -24,6 +24,7 @@ from wavetank.invariants.reference.oracle.set_syncs import (
     SetSync,
     current_revision,
     find_update_revision,
+    has_deleted_pod,
     pods_of,
     running_syncs,
 )
@@ -45,7 +46,9 @@ def _expected_status(sync: SetSync, reported: Any, update: ControllerRevision) -
         return expected | daemon_sets.expected_status_counts(
             reported, sync.view.list(Node), pods, now, update_hash
         )
-    counts, spec = stateful_sets.expected_status_counts(reported, pods, now), reported.spec
+    deleted = [each.request.key for each in sync.sent(Delete, "Pod") if has_deleted_pod(each)]
+    counts = stateful_sets.expected_status_counts(reported, pods, now, deleted)
+    spec = reported.spec
     is_complete = spec.update_strategy.type == "RollingUpdate" and all(
         counts[each] == spec.replicas for each in ("replicas", "ready_replicas", "updated_replicas")
     )

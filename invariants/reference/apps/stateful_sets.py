@@ -38,7 +38,7 @@ from wavetank.invariants.reference.oracle.monitors import (
     synced_object,
 )
 from wavetank.invariants.reference.oracle.ownership import created_dependent
-from wavetank.invariants.reference.oracle.set_syncs import pod_deleted_by
+from wavetank.invariants.reference.oracle.set_syncs import has_deleted_pod, pod_deleted_by
 from wavetank.invariants.reference.oracle.status_updates import (
     cached_status,
     find_status_mismatches,
@@ -49,9 +49,10 @@ from wavetank.model.api.meta import controller_of, is_deleting
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.storage import PersistentVolumeClaim
-from wavetank.model.apiserver.requests import Create, Delete, Update
-from wavetank.model.client.observed import Asked, ReconcileBegan
+from wavetank.model.apiserver.requests import Create, Delete, Update, request_target
+from wavetank.model.client.observed import Answered, Asked, ReconcileBegan
 from wavetank.model.client.view import View
+from wavetank.model.frozen_map import FrozenMap
 
 
 def _cached_pods(view: View, owner: StatefulSet) -> Mapping[int, Pod]:
@@ -210,19 +211,35 @@ def statefulset_updates_in_reverse_ordinal_order(
 @history(
     "kube",
     source="StatefulSet documentation: status, rolling updates",
-    sees=(Asked,),
+    start=FrozenMap(),
+    sees=(ReconcileBegan, Answered, Asked),
     by=("statefulset-controller",),
 )
-def statefulset_status_matches_cache(nothing: None, seen: Asked) -> Generator[str, None, None]:
+def statefulset_status_matches_cache(
+    deleted: FrozenMap[str, tuple[str, ...]], seen: ReconcileBegan | Answered | Asked
+) -> Generator[str, None, FrozenMap[str, tuple[str, ...]]]:
     """A StatefulSet's status counts the pods in the controller's cache.
 
     currentRevision becomes updateRevision when a rolling update is complete, and not earlier.
     """
+    # deleted holds, by process, the keys of the pods that its sync has deleted.
+    keys = deleted.get(seen.process, ())
+    if isinstance(seen, ReconcileBegan):
+        return deleted.discard(seen.process)
+    if isinstance(seen, Asked):
+        yield from _find_status_errors(seen, keys)
+    elif has_deleted_pod(seen):
+        return deleted.set(seen.process, (*keys, request_target(seen.request)[1]))
+    return deleted
+
+
+def _find_status_errors(seen: Asked, deleted: tuple[str, ...]) -> Iterator[str]:
     owner = status_update_of(seen, StatefulSet)
     if owner is None or selects_cached_orphan(seen.view, owner, Pod):
         return
     pods = [pod for pod in selected_dependents(seen.view, owner, Pod) if may_own(owner, pod)]
-    status, counts = owner.status, expected_status_counts(owner, pods, seen.view.now)
+    status = owner.status
+    counts = expected_status_counts(owner, pods, seen.view.now, deleted)
     yield from find_status_mismatches(seen, status, counts)
     is_updated = (
         counts["updated_replicas"] == counts["ready_replicas"] == len(pods) == owner.spec.replicas

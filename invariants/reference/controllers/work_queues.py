@@ -18,9 +18,10 @@ from wavetank.invariants.kube.oracle.missed_events import MissedKeys, missed_wak
 from wavetank.invariants.kube.oracle.names import MIN_SERVER_ERROR_CODE
 from wavetank.invariants.kube.oracle.state import has_rare_operations
 from wavetank.invariants.selection import selector_matches
+from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import Service
-from wavetank.model.apiserver.requests import Delete, Finalize, Request, UpdateStatus
+from wavetank.model.apiserver.requests import Delete, Finalize, List, Request, UpdateStatus
 from wavetank.model.client.observed import Answered, Notified, ReconcileBegan, ReconcileRan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.frozen_map import FrozenMap
@@ -78,7 +79,7 @@ class SyncErrors:
 
     - ``failed_request``: a request that got a server error and has not succeeded since.
     - ``said``: the description of that response.
-    - ``refused``: whether any request failed.
+    - ``refused``: whether any request failed, or listed pods that may be overdue.
     """
 
     failed_request: Request | None = None
@@ -87,6 +88,19 @@ class SyncErrors:
 
 
 NO_ERRORS = SyncErrors()
+
+
+def _lists_pods_without_finalizers(seen: Answered) -> bool:
+    """Return whether the namespace controller finds terminating pods that no finalizer holds.
+
+    That is an error once they are overdue, which ``namespace_requeued_after_half_grace_period``
+    decides.
+    """
+    request = seen.request
+    if not seen.process.startswith("namespace-") or not isinstance(request, List):
+        return False
+    pods = [each.value for each in seen.response.obj] if request.kind == "Pod" else []
+    return bool(pods) and all(is_deleting(e) and not e.metadata.finalizers for e in pods)
 
 
 @history(
@@ -119,7 +133,7 @@ def controller_requeues_on_error_not_on_success(
             and isinstance(seen.request, Delete)
         ):
             return syncs
-        if not response.ok:
+        if not response.ok or _lists_pods_without_finalizers(seen):
             return syncs.set(process, SyncErrors(sync.failed_request, sync.said, refused=True))
         return (
             syncs.set(process, SyncErrors(refused=True))

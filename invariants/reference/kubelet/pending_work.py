@@ -158,7 +158,7 @@ def _find_pod_errors(
     elif sandbox.evicted:
         states = {run.state for run in sandbox.containers}
         if "running" not in states and not ("waiting" in states and next_sync):
-            yield "the pod has been evicted and is not reported as Failed"
+            yield "the pod has been evicted and is not reported as terminal"
     else:
         yield from _find_termination_errors(pod, sandbox, next_sync)
         # ``is_known``: one of its containers has a scripted behaviour or is blocked from starting.

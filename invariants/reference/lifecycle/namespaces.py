@@ -12,15 +12,19 @@ from wavetank.invariants.invariant import eventually, history
 from wavetank.invariants.kube.lifecycle.namespaces import NAMESPACE_FINALIZER
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.names import NAMESPACE_CONTROLLER
+from wavetank.invariants.kube.oracle.pods import is_terminal
 from wavetank.invariants.kube.oracle.state import all_objects, runs_controllers
 from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.kinds import kind_by_name
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.namespace import Namespace
-from wavetank.model.apiserver.requests import List
+from wavetank.model.apiserver.requests import Get, List
 from wavetank.model.client.observed import Answered, ReconcileBegan, ReconcileRan
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.semantic_types import Moment
+from wavetank.model.values import frozen
 
 MAX_POLL_DELAY = 60
 """A namespace is not checked while the controller waits longer than this for a grace period."""
@@ -67,49 +71,72 @@ def namespace_is_emptied_despite_blocking_finalizer(plane: ControlPlane) -> Iter
 
 
 FINALIZER_ESTIMATE_SECONDS = 15
-"""The estimated seconds until an object without a grace period is removed."""
+"""The estimated seconds until an object that waits for a finalizer is removed."""
+
+
+@frozen
+class NamespaceSync:
+    """What a sync has read.
+
+    - ``began``, ``deleted_at``: the times of its start, and of the namespace's deletion.
+    - ``left``: by kind, the objects of its last LIST.
+    - ``has_failed``: whether a request has failed.
+    """
+
+    began: Moment = 0
+    deleted_at: Moment = 0
+    left: FrozenMap[str, tuple[Any, ...]] = FrozenMap()
+    has_failed: bool = False
+
+    @property
+    def expected_delay(self) -> int:
+        """The seconds until the next sync if objects remain, or 0 for a back-off."""
+        pods = self.left.get("Pod", ())
+        graces = [e.spec.termination_grace_period_seconds for e in pods if not is_terminal(e)]
+        if any(graces) and self.began < self.deleted_at + max(graces):
+            return int(max(graces)) // 2 + 1
+        if pods and all(not each.metadata.finalizers for each in pods):
+            return 0
+        return FINALIZER_ESTIMATE_SECONDS // 2 + 1
 
 
 @history(
     "kube",
     source="namespace_controller.go: worker, ResourcesRemainingError",
-    start=FrozenMap(),
+    start=NamespaceSync(),
     sees=(ReconcileBegan, Answered, ReconcileRan),
     by=(NAMESPACE_CONTROLLER,),
 )
 def namespace_requeued_after_half_grace_period(
-    left: FrozenMap[str, int], seen: ReconcileBegan | Answered | ReconcileRan
-) -> Generator[str, None, FrozenMap[str, int]]:
+    sync: NamespaceSync, seen: ReconcileBegan | Answered | ReconcileRan
+) -> Generator[str, None, NamespaceSync]:
     """The namespace controller requeues a namespace after half the longest remaining grace period.
 
-    The delay is one second more than that half. Within a sync, it lists only namespaced kinds, and
-    each only until it is empty.
+    The delay is one second more than that half. Pods that outlast it without a finalizer are an
+    error. Within a sync, it lists only namespaced kinds, and each only until it is empty.
     """
-    # The monitor's state is the longest grace period of each kind that this sync has listed. It is
-    # 0 for a kind without objects.
     if seen.process != NAMESPACE_CONTROLLER:
-        return left
-    if isinstance(seen, Answered):
-        if not isinstance(seen.request, List) or not seen.response.ok:
-            return left
-        kind = seen.request.kind
-        if left.get(kind) == 0 or not kind_by_name(kind).namespaced:
+        return sync
+    if isinstance(seen, ReconcileBegan):
+        return NamespaceSync(seen.view.now)
+    if isinstance(seen, ReconcileRan):
+        allowed = (0, sync.expected_delay) if sync.has_failed else (sync.expected_delay,)
+        if any(sync.left.values()) and seen.requeue_after not in allowed:
             yield (
-                f"{seen.sentence()}, but this LIST is unnecessary: the kind is cluster-scoped or "
-                "was already found empty"
+                f"{seen.sentence()}, and requeues after {seen.requeue_after} s; expected "
+                f"{sync.expected_delay} s for the remaining objects"
             )
-        graces = (kv.value.metadata.deletion_grace_period_seconds for kv in seen.response.obj)
-        return left.set(
-            kind, max((each or FINALIZER_ESTIMATE_SECONDS for each in graces), default=0)
-        )
-    longest = max(left.values(), default=0)
-    if (
-        isinstance(seen, ReconcileRan)
-        and longest
-        and seen.requeue_after not in (0, longest // 2 + 1)
-    ):
+        return NamespaceSync()
+    if not seen.response.ok:
+        return evolve(sync, has_failed=True)
+    if isinstance(seen.request, Get):
+        return evolve(sync, deleted_at=seen.response.obj.metadata.deletion_timestamp or 0)
+    if not isinstance(seen.request, List):
+        return sync
+    kind = seen.request.kind
+    if sync.left.get(kind) == () or not kind_by_name(kind).namespaced:
         yield (
-            f"{seen.sentence()}, and requeues after {seen.requeue_after} s; expected "
-            f"{longest // 2 + 1} s for a remaining grace period of {longest} s"
+            f"{seen.sentence()}, but this LIST is unnecessary: the kind is cluster-scoped or "
+            "was already found empty"
         )
-    return FrozenMap()
+    return evolve(sync, left=sync.left.set(kind, tuple(kv.value for kv in seen.response.obj)))

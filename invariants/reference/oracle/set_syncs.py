@@ -123,6 +123,12 @@ def pod_deleted_by(seen: Asked) -> str | None:
     return request.key if isinstance(request, Delete) and request.kind == Pod.kind else None
 
 
+def has_deleted_pod(seen: Answered) -> bool:
+    """Return whether the request has deleted a pod, or has found it gone."""
+    is_deletion = isinstance(seen.request, Delete) and seen.request.kind == Pod.kind
+    return is_deletion and (seen.response.ok or seen.response.code == 404)
+
+
 def object_created_by(seen: Asked, kind: str) -> Any:
     """Return the object of this kind that the request creates, or None."""
     request = seen.request

@@ -63,6 +63,9 @@ def pvc_binds_smallest_matching_pv(volume: PersistentVolume, seen: Asked) -> Ite
     if claim is None or claim_uid_of(volume) != claim.metadata.uid:
         yield f"{prefix}, but its claimRef does not refer to PersistentVolumeClaim {seen.key}"
         return
+    is_its_own = claim.spec.rest.get("volumeName") == volume.metadata.name
+    if is_its_own and claim.status.phase in ("Bound", "Lost"):
+        return  # ``syncBoundClaim`` restores a binding, and compares nothing
     storage = StorageObjects.of(view)
     cached = storage.volumes.get(volume.metadata.name)
     if isinstance(seen.request, Update) and cached is not None and cached.spec.rest.get("claimRef"):

@@ -142,9 +142,14 @@ def _sync_stateful_set(
     members, current = StatefulSetPods.of(owner.spec, pods), find_current_revision(owner, versions)
     sync = SyncContext(view, owner, members, versions, current, in_order, as_of_1_20)
     failed: Response | None = None
+    replaced = 0
     if not is_deleting(owner):
         failed = yield from _update_stateful_set(sync)
+        if failed is None and owner.spec.update_strategy.type != "OnDelete":
+            replaced, failed = yield from _delete_outdated_pods(sync)
     status = compute_stateful_set_status(owner, pods, versions, current, view.now)
+    if replaced:  # without a partition, this count gives their successors the new revision
+        status = evolve(status, current_replicas=max(0, status.current_replicas - replaced))
     if status != owner.status:
         response: Response = yield view.update_status(evolve(owner, status=status))
         failed = failed if response.ok else response
@@ -187,7 +192,7 @@ STOP_SYNC = Response()
 
 
 def _update_stateful_set(sync: SyncContext) -> SyncStep:
-    """Process the desired replicas, then the condemned pods, then the outdated ones."""
+    """Process the desired replicas, then the condemned pods."""
     replicas = (_process_replica(sync, ordinal) for ordinal in sync.members.replicas)
     stopped = yield from _run_for_all(sync, replicas)
     if stopped is None:
@@ -198,9 +203,7 @@ def _update_stateful_set(sync: SyncContext) -> SyncStep:
         stopped = yield from _run_for_all(
             sync, (_process_condemned(sync, pod) for pod in sync.members.condemned)
         )
-    if stopped is not None or sync.owner.spec.update_strategy.type == "OnDelete":
-        return stopped
-    return (yield from _delete_outdated_pods(sync))
+    return stopped
 
 
 def _run_for_all(sync: SyncContext, steps: Iterable[SyncStep]) -> SyncStep:
@@ -303,9 +306,13 @@ def _process_condemned(sync: SyncContext, pod: Pod) -> SyncStep:
     return deleted
 
 
-def _delete_outdated_pods(sync: SyncContext) -> SyncStep:
-    """Delete outdated pods from the highest ordinal down, within maxUnavailable."""
-    return (yield from send_writes(map(sync.view.delete, outdated_pods(sync))))
+def _delete_outdated_pods(sync: SyncContext) -> Generator[Effect, Any, tuple[int, Response | None]]:
+    """Delete outdated pods from the highest ordinal down. Return their number, and any failure."""
+    outdated = outdated_pods(sync)
+    for count, pod in enumerate(outdated):
+        if failed := (yield from send_writes((sync.view.delete(pod),))):
+            return count, failed
+    return len(outdated), None
 
 
 def outdated_pods(sync: SyncContext) -> list[Pod]:

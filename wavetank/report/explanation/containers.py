@@ -132,6 +132,17 @@ class _ContainerExplainer:
         if step and step.is_disturbance and self._run_in(step.after) == run:
             text = "is not Ready: its readiness probe fails"
             return self._cause(CauseKind.READINESS_PROBE, text, step=step)
+        probe = self._container.readiness_probe
+        if probe and run.probe_failed_at is not None and not (run.ready or run.is_held_unready):
+            index = history.last_step(lambda s: s.action == LoseReadiness(key))
+            text = (
+                "waits for its readiness probe to succeed again: successThreshold "
+                f"{probe.success_threshold}, periodSeconds {probe.period_seconds}"
+            )
+            wait = probe.success_threshold * probe.period_seconds
+            if index is not None and self._now <= run.probe_failed_at + wait:
+                step = history.steps[index]
+                return self._cause(CauseKind.READINESS_PROBE, text, "readinessProbe", step=step)
         if not sandbox.healthy:
             return self._bad_image()
         if history.plane.config.quorums and lacks_quorum(history.plane, key):

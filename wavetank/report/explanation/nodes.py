@@ -143,10 +143,13 @@ def explain_pressure_eviction(history: History, pod: Pod) -> Iterator[Cause]:
     message = sandbox.evicted if sandbox else ""
     if not message and pod.status.reason == "Evicted":
         message = str(pod.status.rest.get("message", ""))
+    index = history.last_step(is_eviction) if message or pod.status.phase == "Succeeded" else None
+    if index is not None and (evicted := sandbox_of(history.steps[index].after, pod)):
+        message = evicted.evicted  # a pod that exits with 0 has no reason
     if not message:
         return
     text = f"was evicted by the kubelet of {node}: {message.rstrip('.')}"
-    if (index := history.last_step(is_eviction)) is None:
+    if index is None:
         yield pod_cause(CauseKind.NODE_PRESSURE, history.plane, pod, text)
         return
     plane = history.steps[index].before

@@ -202,11 +202,6 @@
 
 # -- Controllers
 
-- kubernetes: Removes a terminating namespace later after an overdue pod is gone, probably because its retries have backed off.
-  model: Removes it at once.
-  warns: an overdue pod
-  recordings:
-    fresh/cluster_2750: {namespaces-2750-0027: [4], namespaces-2750-0043: [4]}
 - kubernetes: Probably fires a StatefulSet's availability timer just after the snapshot, because repeated timers drift.
   model: Fires it in the snapshot's second.
   warns: can wait twice its
@@ -237,16 +232,11 @@
   harmless: The model adopts the pod later, never sooner.
   recordings:
     fresh/workloads: {replicas-orphan-changed-unseen-0010: [1]}
-- kubernetes: Counts a StatefulSet's pod as replaced when it deletes it.
-  model: Counts it when it observes the deletion.
-  harmless: Only `currentReplicas` differs, and it falls later in the model.
+- kubernetes: In 1.34, probably recreates a StatefulSet's pod before its cache shows the lowered `currentReplicas`, and so in the old version.
+  model: Waits for its own status update, as 1.36 does.
+  harmless: It needs a pod without a grace period, in a StatefulSet without a partition. The model follows 1.36 (KEP-5647).
   recordings:
-    fresh/workloads: {sets-rolls-the-gone-0005: [2]}
-- kubernetes: Has no default partition without `rollingUpdate`, so a pod can return in the old version.
-  model: Uses partition 0.
-  warns: recreates it in the old version
-  recordings:
-    fresh/workloads: {sets-bare-strategy-0001: [3], sets-bare-strategy-grows-0006: [3]}
+    fresh/workloads: {sets-bare-strategy-0001: [4]}
 - kubernetes: In 1.34.3, fails to write the status of a Job that backs off beside ready pods, and so releases no pod.
   model: Writes it.
   warns: until the Job's back-off ends
@@ -292,21 +282,11 @@
   warns: during the foreground deletion of its owner
   recordings:
     infrastructure_1.34: {owners-latecomer-0064: [1]}
-- kubernetes: Reports `ContentDeletionFailed` when a pod in a terminating namespace exceeds its grace period.
-  model: Keeps waiting.
-  warns: an overdue pod
-  recordings:
-    infrastructure_1.34: {namespaces-pod-overdue-0011: [0]}
 - kubernetes: May taint one node for eviction as all become unreachable.
   model: Taints none.
   warns: all nodes were unreachable
   recordings:
     infrastructure_1.34: {nodes-all-silent-0005: [2]}
-- kubernetes: Marks a claim `Lost` when its volume is deleted.
-  model: Leaves it `Bound`.
-  warns: marks the claim Lost
-  recordings:
-    scenes_1.34: {"binder: a volume goes": [2]}
 
 # -- Scheduler
 

@@ -171,7 +171,13 @@ class _ModelCluster(CheckedCluster):
                 passes_without_write + 1 if revision == self.plane.store.revision else 0
             )
             # Stop after a pass without a write, unless a request was rejected and may be retried.
-            if passes_without_write > (0 if faults == self.plane.faults else MAX_REJECTED_PASSES):
+            # The first retries of a key that backs off take no time either.
+            is_retried = faults != self.plane.faults or any(
+                each.key in process.queue
+                for process in self.plane.processes.values()
+                for each in process.retries
+            )
+            if passes_without_write > (MAX_REJECTED_PASSES if is_retried else 0):
                 return
 
     def _catch_up_process(self, action: CatchUp) -> None:

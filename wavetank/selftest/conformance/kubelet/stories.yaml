@@ -367,7 +367,7 @@ short-for-five-minutes: {slack: 10, pods: 9, seconds: 350, 0: {a: {main: {does: 
 short-of-both: {pods: 9, seconds: 40, slack: 10, 0: {a: {main: {does: {stops_in: null, disk: 60, memory: 100}}}, b: {main: {does: {stops_in: null, disk: 30, memory: 850}}}}}
 short-by-a-leak: {slack: 12, pods: 9, seconds: 44, 0: {a: {containers: {a: {does: {stops_in: null, memory: 670, leaks: 10}}, b: {<<: *env}}}}}
 short-and-disturbed: {pods: 9, seconds: 30, slack: 8, 0: {a: {main: {does: {stops_in: null, memory: 950}}}}, 2: {patch Pod/status a: {status: {conditions: [{type: DisruptionTarget, status: "False"}]}}}}
-short-and-ends-well: {differs: {in: [Pod one], why: "1.34 tells an evicted pod as Succeeded whose containers heed SIGTERM"}, pods: 9, seconds: 24, 0: {one: {main: {does: {memory: 950}}}}}
+short-and-ends-well: {pods: 9, seconds: 24, 0: {one: {main: {does: {memory: 950}}}}}
 
 # PersistentVolumeClaims
 claims-missing: {seconds: 12, 0: {one: *claims}}
