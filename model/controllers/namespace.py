@@ -146,7 +146,7 @@ def reconcile(view: View, key: str) -> Reconciling:
     return Reconciled(note="the Namespace is empty")
 
 
-def estimate_deletion_seconds(left: Mapping[str, tuple[Any, ...]], waited: int) -> int:
+def estimate_deletion_seconds(left: Mapping[str, tuple[Any, ...]], waited: int = 0) -> int:
     """Estimate the seconds until the remaining objects are gone, or return 0 if pods are overdue.
 
     Models ``estimateGracefulTermination``. The grace periods are those of the pods' specs, and

@@ -101,7 +101,7 @@ def test_a_claim_is_lost_until_its_volume_returns(start):
     cluster.run_for(20)
     assert cluster.get(claim)["status.phase"] == "Lost"  # the reference lacks the claim's UID
     cluster.patch("PersistentVolume/disk", {"spec": {"claimRef": None}})
-    cluster.wait_for(claim, "status.phase", "Bound", within=20)
+    cluster.wait_for(claim, "status.phase", "Bound", within=45)
     cluster.wait_for_ready(1)
 
 

@@ -40,8 +40,8 @@ def test_a_container_is_killed_at_its_memory_limit_and_started_again() -> None:
 @pytest.mark.parametrize(
     ("does", "short"),
     [
-        (Behaviour(leaks=100 * MIB), "MemoryPressure"),
-        (Behaviour(writes=GIB), "DiskPressure"),
+        (Behaviour(leaks=100 * MIB, stops_in=None), "MemoryPressure"),
+        (Behaviour(writes=GIB, stops_in=None), "DiskPressure"),
     ],
 )
 def test_node_under_pressure_sets_the_condition_and_evicts(does: Behaviour, short: str) -> None:
@@ -57,20 +57,26 @@ def test_node_under_pressure_sets_the_condition_and_evicts(does: Behaviour, shor
     assert said.status == "False"
 
 
-def test_evicted_pod_status_shows_terminated_containers() -> None:
-    now = node_scenario(pod(container()), {"app:1": Behaviour(leaks=100 * MIB)}).until(60)
-    assert now.status.reason == "Evicted"
+@pytest.mark.parametrize(
+    ("stops_in", "sigterm_exit_code", "code"), [(0, None, 0), (1, 0, 0), (1, 3, 3), (2, 0, 137)]
+)
+def test_evicted_pod_status_shows_terminated_containers(stops_in, sigterm_exit_code, code) -> None:
+    does = Behaviour(leaks=100 * MIB, stops_in=stops_in, sigterm_exit_code=sigterm_exit_code)
+    now = node_scenario(pod(container()), {"app:1": does}).until(60)
+    outcome = ("Failed", "Evicted") if code else ("Succeeded", "")
+    assert (now.status.phase, now.status.reason) == outcome
+    assert "low on resource" in condition(now.status.conditions, "DisruptionTarget").message
     ended = now.status.container_statuses[0]
     assert not ended.ready
     assert ended.state.running is None
     assert ended.state.terminated is not None
-    assert ended.state.terminated.exit_code == 137
+    assert ended.state.terminated.exit_code == code
 
 
 def test_evicted_pod_does_not_restart_if_its_status_update_fails() -> None:
     asks = ResourceRequirements(requests=FrozenMap({"memory": MIB}))
     now = node_scenario(
-        pod(container(resources=asks)), {"app:1": Behaviour(leaks=100 * MIB)}
+        pod(container(resources=asks)), {"app:1": Behaviour(leaks=100 * MIB, stops_in=None)}
     ).until(40)
     kubelet = kubelet_process_name("n1")
     now = now.does(PassUntilDue(), Reconcile(kubelet, KEY), RefuseWrite(kubelet, KEY)).until(60)
