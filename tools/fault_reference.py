@@ -88,6 +88,8 @@ FAULT_NOTES = """\
   `container_crashes=0` to prevent that.
 - `lose_readiness` is not possible for a pod whose start-up or shutdown takes time because of its
   durations. A [`Behaviour`](../kubernetes-model.md#container-behaviour) does not prevent it.
+- After `lose_readiness` is healed, a pod must [pass its readiness probe](../kubernetes-model.md#readiness)
+  again.
 - A machine with hosts also allows one each of `crash_host`, `cut_host` and `pause_host` by default.
 - Kubernetes does not tolerate `flip_bit` and `restore_etcd`, so built-in invariants can fail after
   them.

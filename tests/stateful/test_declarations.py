@@ -144,7 +144,7 @@ def test_a_declared_pod_can_lose_readiness(tank_simulation, manifest, probe, dec
     cluster.run_for(30)
     assert not any(pod.status.ready for pod in cluster.state.pods_of("web"))
     cluster.heal()
-    cluster.run_for(0)
+    cluster.run_for(10 if probe else 0)
     assert cluster.state.serving_pods("web")
 
 

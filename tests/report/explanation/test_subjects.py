@@ -207,6 +207,15 @@ def test_node_pressure_names_a_leak_that_is_smaller_than_its_victim(tank_simulat
     assert any("Evicted" in each and "low on resource: memory" in each for each in events)
 
 
+def test_a_healed_pod_waits_for_its_probe(tank_simulation):
+    cluster = start(tank_simulation, node("n1"), workload("web", 1, {"readinessProbe": PROBE}))
+    assert cluster.inject("lose_readiness")
+    cluster.heal()
+    cluster.run_for(1)
+    [cause] = (e for e in explain(cluster, serving).causes if e.kind is CauseKind.READINESS_PROBE)
+    assert "waits for its readiness probe to succeed again: successThreshold 1" in cause.text
+
+
 def test_kubelet_rejects_a_pod_that_does_not_fit(tank_simulation):
     pinned = workload("web", 1, requests(cpu="3"), pod={"nodeName": "n1"})
     cluster = start(tank_simulation, node("n1"), pinned, options={"start_converged": False})

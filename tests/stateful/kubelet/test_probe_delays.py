@@ -28,3 +28,15 @@ def test_a_restarted_container_waits_and_can_still_lose_readiness(with_pod):
     assert not is_ready(cluster)
     cluster.run_for(2)
     assert cluster.inject("lose_readiness", "default/p")
+
+
+def test_lost_readiness_outlasts_a_restart_and_can_recur(with_pod):
+    probe = {"tcpSocket": {"port": 80}, "periodSeconds": 4}
+    cluster = with_pod({"readinessProbe": probe})
+    assert cluster.inject("lose_readiness", "default/p")
+    assert cluster.inject("container_crashes", "default/p")
+    cluster.run_for(30)
+    assert not is_ready(cluster)
+    assert cluster.converge()
+    assert is_ready(cluster)
+    assert cluster.inject("lose_readiness", "default/p")
