@@ -121,9 +121,8 @@ def reconcile(view: View, key: str) -> Reconciling:
             remaining[kind] = found
         if Pod.kind in remaining:
             break
-    estimate = estimate_deletion_seconds(
-        remaining, view.now - namespace.metadata.deletion_timestamp
-    )
+    waited = view.now - (namespace.metadata.deletion_timestamp or 0)
+    estimate = estimate_deletion_seconds(remaining, waited)
     failure = OVERDUE_PODS_MESSAGE.format(key) if remaining and not estimate else ""
     # While waiting for pods the controller has counted nothing, so the conditions report no
     # remaining content.

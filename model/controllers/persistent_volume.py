@@ -60,7 +60,10 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import program
 from wavetank.model.semantic_types import ProcessName
 
-AVAILABLE, BOUND, RELEASED, LOST = "Available", "Bound", "Released", "Lost"
+AVAILABLE = "Available"
+BOUND = "Bound"
+RELEASED = "Released"
+LOST = "Lost"
 
 WAITS_FOR_CONSUMER, NO_VOLUME = "waiting for the first consumer", "no matching PersistentVolume"
 """The notes of a reconcile that leaves a claim unbound."""

@@ -89,7 +89,8 @@ def evaluate_probes(container: Container, run: ContainerRun, now: int) -> ProbeR
         )
         liveness_failures = [when for when, succeeded in liveness_changes if not succeeded]
     if container.readiness_probe is not None:
-        base, since = timers.get(READINESS, started_up), started_up
+        base = timers.get(READINESS, started_up)
+        since = started_up
         if run.probe_failed_at is not None:
             since = max(since, run.probe_failed_at + 1)
         readiness_changes = [
