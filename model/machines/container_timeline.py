@@ -168,12 +168,14 @@ def exit_code_if_evicted(run: ContainerRun) -> int:
     """Return a container's exit code in a node-pressure eviction.
 
     A hard threshold overrides the grace period (``immediateEvictionGracePeriodSeconds``), so the
-    container has only the minimum time between SIGTERM and SIGKILL.
+    container has only the minimum time between SIGTERM and SIGKILL. A server is assumed to be
+    killed, unless its behaviour states an exit code.
     """
     behaviour = run.behaviour
-    if behaviour is None or behaviour.stops_in not in range(MIN_GRACE_PERIOD_SECONDS):
+    if behaviour is None or behaviour.sigterm_exit_code is None:
         return SIGKILL_EXIT_CODE
-    return behaviour.sigterm_exit_code or 0
+    stops_in_time = behaviour.stops_in in range(MIN_GRACE_PERIOD_SECONDS)
+    return behaviour.sigterm_exit_code if stops_in_time else SIGKILL_EXIT_CODE
 
 
 def next_container_exit_time(machine: Machine) -> int | None:

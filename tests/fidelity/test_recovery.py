@@ -141,7 +141,7 @@ def test_the_exit_code_decides_the_phase_of_an_evicted_pod(start):
         return found["status.phase"], found["status.reason"], code, is_disrupted
 
     behaviours = {
-        "server": Behaviour(memory="1050Mi", stops_in=1),
+        "server": Behaviour(memory="1050Mi", stops_in=1, sigterm_exit_code=0),
         "slow": Behaviour(memory="1050Mi", stops_in=5),
         "plain": Behaviour(memory="1050Mi", stops_in=0, ends_after=600),
         "trap": Behaviour(memory="1050Mi", stops_in=0, ends_after=600, sigterm_exit_code=0),

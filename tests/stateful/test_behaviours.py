@@ -42,7 +42,7 @@ def test_a_leak_evicts_the_pod_that_exceeds_its_request_most(
         },
     )
     cluster.run_for(260)
-    pods = [pod for pod in cluster.state.objects("Pod") if pod.status.phase == "Succeeded"]
+    pods = [pod for pod in cluster.state.objects("Pod") if pod.status.reason == "Evicted"]
     assert [pod.metadata.labels["app"] for pod in pods][:1] == ([evicted] if evicted else [])
 
 

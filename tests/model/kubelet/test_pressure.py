@@ -40,8 +40,8 @@ def test_a_container_is_killed_at_its_memory_limit_and_started_again() -> None:
 @pytest.mark.parametrize(
     ("does", "short"),
     [
-        (Behaviour(leaks=100 * MIB, stops_in=None), "MemoryPressure"),
-        (Behaviour(writes=GIB, stops_in=None), "DiskPressure"),
+        (Behaviour(leaks=100 * MIB), "MemoryPressure"),
+        (Behaviour(writes=GIB), "DiskPressure"),
     ],
 )
 def test_node_under_pressure_sets_the_condition_and_evicts(does: Behaviour, short: str) -> None:
@@ -58,7 +58,7 @@ def test_node_under_pressure_sets_the_condition_and_evicts(does: Behaviour, shor
 
 
 @pytest.mark.parametrize(
-    ("stops_in", "sigterm_exit_code", "code"), [(0, None, 0), (1, 0, 0), (1, 3, 3), (2, 0, 137)]
+    ("stops_in", "sigterm_exit_code", "code"), [(0, None, 137), (1, 0, 0), (1, 3, 3), (2, 0, 137)]
 )
 def test_evicted_pod_status_shows_terminated_containers(stops_in, sigterm_exit_code, code) -> None:
     does = Behaviour(leaks=100 * MIB, stops_in=stops_in, sigterm_exit_code=sigterm_exit_code)
@@ -76,7 +76,7 @@ def test_evicted_pod_status_shows_terminated_containers(stops_in, sigterm_exit_c
 def test_evicted_pod_does_not_restart_if_its_status_update_fails() -> None:
     asks = ResourceRequirements(requests=FrozenMap({"memory": MIB}))
     now = node_scenario(
-        pod(container(resources=asks)), {"app:1": Behaviour(leaks=100 * MIB, stops_in=None)}
+        pod(container(resources=asks)), {"app:1": Behaviour(leaks=100 * MIB)}
     ).until(40)
     kubelet = kubelet_process_name("n1")
     now = now.does(PassUntilDue(), Reconcile(kubelet, KEY), RefuseWrite(kubelet, KEY)).until(60)

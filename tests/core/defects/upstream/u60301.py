@@ -12,7 +12,7 @@ def harm() -> str | None:
     web = deployment(1, strategy=DeploymentStrategy("Recreate"))
     run = Cluster(DEPLOYMENTS, web, behaviours=FrozenMap({"web:1": Behaviour(leaks=GIB // 4)}))
     run.rounds(4)
-    assert any(pod.status.phase == "Succeeded" for pod in run.all("Pod"))
+    assert any(pod.status.phase == "Failed" for pod in run.all("Pod"))
     run.do(RollOut(WEB, "web:2"))
     run.rounds(5)
     if not any(image_of(pod) == "web:2" for pod in run.all("Pod")):
