@@ -103,7 +103,7 @@ def _time_out(client: EtcdClient, _: object) -> EtcdError:
     return TIMED_OUT
 
 
-@rule_calls("etcd", _time_out, {EtcdError: _time_out})
+@rule_calls("etcd", _time_out, _time_out)
 class EtcdClient:
     """A client of etcd, from ``EtcdMachine.etcd_client``. Keys and values are strings.
 
