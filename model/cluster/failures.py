@@ -38,6 +38,7 @@ from wavetank.model.cluster.request_handling import (
 )
 from wavetank.model.cluster.subjects import OfNode as OfNode
 from wavetank.model.cluster.subjects import OfProcess as OfProcess
+from wavetank.model.cluster.watch_back_off import close_watches_after_partition
 from wavetank.model.evolve import evolve
 from wavetank.model.fault_impact import Impact, impact_of
 from wavetank.model.faults import fault_rule
@@ -210,7 +211,10 @@ def _partition_node(plane: ControlPlane, action: CutNode) -> ClusterTransition:
     return Transition(evolve(plane, cut=tuple(sorted((*plane.cut, action.node)))))
 
 
-def _heal_node_partition(plane: ControlPlane, action: HealNode) -> ClusterTransition:
+def _heal_node_partition(
+    cast: ControllerRegistry, plane: ControlPlane, action: HealNode
+) -> ClusterTransition:
+    plane = close_watches_after_partition(cast, plane, action.node)
     return Transition(evolve(plane, cut=tuple(name for name in plane.cut if name != action.node)))
 
 
@@ -276,7 +280,7 @@ def failure_rules(cast: ControllerRegistry) -> tuple[Rule[ControlPlane], ...]:
     return (
         Rule(
             HealNode,
-            _heal_node_partition,
+            partial(_heal_node_partition, cast),
             node_choices,
             lambda plane, action: (
                 None if action.node in plane.cut else "the node is not partitioned"

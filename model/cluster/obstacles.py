@@ -36,6 +36,7 @@ class ObstacleKind(Enum):
     STALLED_SERVER = "an API server gets no events"
     SILENT_MEMBER = "an API server watches a silent member"
     RESTART_BACK_OFF = "a process is in its restart back-off"
+    WATCH_BACK_OFF = "the watches of a process are in their back-off"
     CLOSED_WATCH = "a watch is closed"
     STALE_CACHE = "a cache will not catch up"
 

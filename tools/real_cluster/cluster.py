@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import secrets
 from collections.abc import Callable
 from contextlib import ExitStack
@@ -9,7 +10,7 @@ from functools import partial
 from ipaddress import IPv4Address
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from threading import Event, Thread
+from threading import Event, Lock, Thread
 
 from tools.real_cluster.api import Api, Json
 from tools.real_cluster.behaviours import Behaviours
@@ -47,6 +48,9 @@ _RECORDER_FLAGS = (
 )
 """With these, the recorders keep the API server from making writes of its own."""
 
+_LOST_LEASE = re.compile(rb"leaderelection lost", re.IGNORECASE)
+"""What the controller manager and the scheduler log before they exit."""
+
 
 class RealCluster:
     """The programs of one cluster, which ``stack`` stops. At first, only the API server runs.
@@ -63,6 +67,7 @@ class RealCluster:
         self.links: dict[str, Link] = {}
         self.processes: dict[str, Process] = {}
         self._behaviours = behaviours
+        self._restart_lock = Lock()
         binary = str(programs / "kube-apiserver")
         (port,) = free_ports(1)
         certificate = str(self.folder / "apiserver.crt")
@@ -148,12 +153,21 @@ class RealCluster:
     def check_running(self) -> None:
         """Raise an error with the log of any program that has exited by itself."""
         for each in (self.api_server, *self.processes.values()):
+            self._restart_former_leader(each)
             each.check_running()
 
     def _start_component(self, name: str, *flags: str) -> None:
-        login = f"--kubeconfig={self.kubeconfig}"
-        process = control_plane_process(self.programs / f"kube-{name}", self.folder, login, *flags)
+        flags = (f"--kubeconfig={self.kubeconfig}", "--leader-elect=true", *flags)
+        process = control_plane_process(self.programs / f"kube-{name}", self.folder, *flags)
         self.processes[name] = self.stack.enter_context(process)
+        self._repeat(partial(self._restart_former_leader, process))
+
+    def _restart_former_leader(self, process: Process) -> None:
+        """Restart a manager that has lost its Lease and exited, as its kubelet would."""
+        with self._restart_lock:
+            if process.exit_code is not None and _LOST_LEASE.search(process.log_from(0)[-2000:]):
+                process.kill()
+                process.start()
 
     def _are_nodes_ready(self) -> bool:
         for node in self.api.objects("Node"):

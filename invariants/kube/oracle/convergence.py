@@ -23,6 +23,7 @@ from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.workloads import Deployment
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.watch_back_off import MAX_BACK_OFF_SECONDS
 from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.identity_cache import memoize_last_call
@@ -96,7 +97,7 @@ def rounds_for_boots(plane: ControlPlane) -> int:
 
 
 def rounds_for_back_offs(plane: ControlPlane) -> int:
-    """Return the rounds until every API server and controller that has exited can have started.
+    """Return the rounds until everything that has exited can have started, and watches again.
 
     An API server that waits for etcd may exit once more, and then has its next delay.
     """
@@ -106,7 +107,10 @@ def rounds_for_back_offs(plane: ControlPlane) -> int:
         for each in restarts
         if (since := each.exits_at or each.exited_at or each.killed_at)
     )
-    return ceil((max((plane.clock, *ends)) - plane.clock) / SECONDS_PER_ROUND)
+    seconds = max((plane.clock, *ends)) - plane.clock
+    if seconds or any(each.watch_back_off for each in plane.processes.values()):
+        seconds += MAX_BACK_OFF_SECONDS
+    return ceil(seconds / SECONDS_PER_ROUND)
 
 
 @memoize_last_call
