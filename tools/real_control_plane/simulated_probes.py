@@ -1,8 +1,9 @@
-"""The recorder's probes, as a plain test makes them with public names, once a simulated second.
+"""The recorder's probes, as a plain test makes them, once a simulated second.
 
 A test cannot delete a pod in etcd itself. So ``reconcile`` and ``schedule`` succeed in a second in
-which the Lease has a holder whose API server stores a write, and shows it to a watcher. As in
-a real run, ``schedule`` also needs ``reconcile``, which creates its pod.
+which the Lease has a holder whose API server stores a write, and shows it to a watcher, unless the
+holder's watches are in back-off. As in a real run, ``schedule`` also needs ``reconcile``, which
+creates its pod.
 """
 
 from __future__ import annotations
@@ -10,6 +11,7 @@ from __future__ import annotations
 from tools.real_control_plane.journal import OK, Journal, Sample
 from tools.real_control_plane.scenario import Scenario
 from tools.real_control_plane.simulated_nodes import SimulatedNodes
+from wavetank.model.cluster.watch_back_off import seconds_until_relist
 from wavetank.stateful import ApiCall, ApiClient, FullMachine
 
 CONTROLLERS = {"manager": "replicaset-controller", "scheduler": "scheduler"}
@@ -101,10 +103,16 @@ class SimulatedProbes:
             holder = self._holders[component] = self.holder(component)
             if before and holder != before:
                 self.note(f"{component}{before} exits")
-            if not holder or writes[holder] not in watched[holder]:
+            sees_write = holder and writes[holder] in watched[holder]
+            if not sees_write or self._is_in_watch_back_off(component):
                 is_working = False
             if is_working:
                 self._succeed(_WORK[component])
+
+    def _is_in_watch_back_off(self, component: str) -> bool:
+        state = self._cluster.state
+        leader = state.controller_leader(CONTROLLERS[component])
+        return bool(seconds_until_relist(state.plane, leader))
 
     def _watched(self) -> dict[int, set[str]]:
         return {host: set(client.watched()) for host, client in self.clients.items()}

@@ -31,6 +31,7 @@ from wavetank.model.api.queries import WORKLOAD_DEPENDENTS
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.controller_registry import component_name_of
 from wavetank.model.cluster.obstacles import Obstacle, ObstacleKind
+from wavetank.model.cluster.recovery import ROUND_SECONDS
 from wavetank.model.evolve import evolve
 from wavetank.model.grouping import group_by
 from wavetank.model.interface import Action
@@ -148,6 +149,11 @@ class OutageChain:
     links: tuple[Link, ...] = ()
     has_ended: bool = False
 
+    def has_obstacle(self, kind: ObstacleKind) -> bool:
+        """Return whether an obstacle of this kind is behind one of the links."""
+        stalls = (each.holdup for each in self.links if not isinstance(each.holdup, Wait))
+        return any(each.kind is kind for obstacles in stalls for each in obstacles)
+
     def lines(self) -> tuple[str, ...]:
         """Return the lines of the report's section; none for one link, which the cause states."""
         if len(self.links) < 2:
@@ -202,6 +208,16 @@ def find_outage_chain(history: History, reads: Reads, evidence: Sequence[str]) -
             links = _links(history, _with_stalls(periods))
             return OutageChain(tuple(links), has_ended=not find(history.plane))
     return OutageChain()
+
+
+def seconds_waited(reads: Reads, evidence: Sequence[str]) -> int:
+    """Return for how long a check has waited in vain; 0 if it has no deadline."""
+    asserted, earlier = reads.behind_last_statement()
+    queries = [each.latest for each in reversed(asserted or earlier)]
+    if seconds := _outage_seconds(queries, evidence):
+        return seconds
+    is_wait = any(each.name == FAILED_WAIT for each in queries)
+    return ROUND_SECONDS if is_wait else 0  # the last round of ``converge``
 
 
 def _outage_seconds(queries: Sequence[Query], evidence: Sequence[str]) -> int:

@@ -93,7 +93,7 @@ def with_outage(history: History, causes: Sequence[Cause], question: Question) -
     """
     plane = history.plane
     workloads = {each.workload for each in causes}
-    waits = all(_awaits_control_plane(plane, each) for each in causes)
+    waits = all(awaits_control_plane(plane, each) for each in causes)
     names = {each.rpartition("/")[2] for each in workloads} | question.names
     if waits and (chain := explain_lost_write(history)):
         return chain
@@ -125,7 +125,8 @@ def components_named_by(plane: ControlPlane, question: Question) -> Sequence[str
     return sorted(components, key=lambda each: each not in question.names)
 
 
-def _awaits_control_plane(plane: ControlPlane, cause: Cause) -> bool:
+def awaits_control_plane(plane: ControlPlane, cause: Cause) -> bool:
+    """Return whether a working control plane would remove a cause."""
     if cause.kind is CauseKind.REJECTED:
         return "etcdserver:" in cause.message or "rpc error:" in cause.message
     if cause.kind is not CauseKind.SCALED:
