@@ -22,7 +22,7 @@ from wavetank.model.client.election_state import (
     RENEW_DEADLINE,
     RETRY_PERIOD,
 )
-from wavetank.model.client.process import Process, WatchBackOff
+from wavetank.model.client.process import Process, WatchBackOff, enqueue
 from wavetank.model.cluster.api_client import API_CLIENT_PREFIX
 from wavetank.model.cluster.cluster import CLIENTS_PROCESS, KUBECTL, ControlPlane
 from wavetank.model.cluster.controller_registry import (
@@ -36,6 +36,7 @@ from wavetank.model.cluster.processes import with_process
 from wavetank.model.cluster.reconnections import PING_TIMEOUT_SECONDS
 from wavetank.model.cluster.routes import available_servers, keeps_connection, route_of
 from wavetank.model.evolve import evolve
+from wavetank.model.kubelet.kubelet import HEARTBEAT_QUEUE_KEY
 from wavetank.model.scheduler.scheduler import SCHEDULER
 from wavetank.model.semantic_types import Moment, NodeName, ProcessName
 from wavetank.model.services.proxy import KUBE_PROXY_PREFIX
@@ -52,7 +53,8 @@ TAKEOVER_SECONDS = round(LEASE_DURATION + RETRY_PERIOD * (1 + JITTER_FACTOR / 2)
 each come half a jittered retry period late (``acquire`` in client-go, ``tools/leaderelection``).
 """
 
-MAX_BACK_OFF_SECONDS = LONGEST_WAIT_SECONDS + TAKEOVER_SECONDS
+MAX_BACK_OFF_SECONDS = round(1.5 * LONGEST_WAIT_SECONDS)
+"""Half of the longest wait and a whole one. That is more than a wait and a takeover."""
 
 _UNAFFECTED_PREFIXES = (KUBELET_PREFIX, API_CLIENT_PREFIX, *LAGGING_PROCESS_PREFIXES)
 
@@ -87,7 +89,9 @@ def _after_outage(
     is_manager = process.candidacy is None and component not in registry.in_pods
     if not is_manager or end - since < RENEW_DEADLINE:
         # The restarted API server rejects the old resourceVersion, so the next wait follows.
-        seconds = min(round(wait / 2 + 2 * wait), TAKEOVER_SECONDS)
+        seconds = round(wait / 2 + min(2 * wait, LONGEST_WAIT_SECONDS))
+        if process.candidacy is None or process.candidacy.renew_deadline <= RENEW_DEADLINE:
+            seconds = min(seconds, TAKEOVER_SECONDS)  # a longer outage would end in a takeover
         return WatchBackOff(since, end + seconds)
     seconds = TAKEOVER_SECONDS
     if component == SCHEDULER.name:
@@ -145,24 +149,33 @@ def close_watches_after_partition(
 ) -> ControlPlane:
     """Close the watches that have not survived a node's partition. No event has passed in it."""
     for name in _processes_on(node):
-        if name in plane.processes and seconds_until_relist(plane, name):
+        if name not in plane.processes:
+            continue
+        if seconds_until_relist(plane, name):
             for stream in plane.watched_by(registry[name]):
                 plane = disconnect_informer(plane, name, stream, forget=False)
-        elif name in plane.processes:
-            plane = end_watch_back_off(registry, plane, name)
+        elif plane.processes[name].watch_back_off is not None:
+            plane = with_process(plane, evolve(plane.processes[name], watch_back_off=None))
     return plane
 
 
 def end_watch_back_off(
     registry: ControllerRegistry, plane: ControlPlane, name: ProcessName
 ) -> ControlPlane:
-    """Forget a process's back-off if all its watches are open."""
+    """Forget a process's back-off if all its watches are open.
+
+    A kubelet then reports its node before its pods, or the node lifecycle controller would mark
+    these as not ready again.
+    """
     process = plane.processes[name]
     if process.watch_back_off is None:
         return plane
     if not all(plane.informers[each][name].connected for each in plane.watched_by(registry[name])):
         return plane
-    return with_process(plane, evolve(process, watch_back_off=None))
+    queue = process.queue
+    if name.startswith(KUBELET_PREFIX):
+        queue = enqueue((HEARTBEAT_QUEUE_KEY,), queue)
+    return with_process(plane, evolve(process, queue=queue, watch_back_off=None))
 
 
 def seconds_until_relist(plane: ControlPlane, name: ProcessName) -> int:

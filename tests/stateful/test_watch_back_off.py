@@ -1,0 +1,69 @@
+"""Watches back off after an outage or a partition, and a missed deadline says so."""
+
+import json
+
+import pytest
+
+from tests.conformance_list.objects import node, workload
+from wavetank.core.traces.objects_read import recording_reads
+from wavetank.report.explanation.failures import explain_failure
+
+pytestmark = pytest.mark.slow
+
+OUTAGE = ("crash_api_server", "api-1")
+PARTITION = ("cut_node", "n1")
+
+
+@pytest.fixture
+def scaled_after(tank_simulation, tmp_path):
+    def start(fault, seconds):
+        path = tmp_path / "cluster.yaml"
+        path.write_text("\n---\n".join(map(json.dumps, [node("n1"), workload("Deployment")])))
+        cluster = tank_simulation(path)
+        assert cluster.inject(*fault)
+        cluster.run_for(seconds)
+        assert cluster.heal()
+        assert cluster.kubectl.scale("web", 2)
+        return cluster
+
+    return start
+
+
+def has_two_pods(state):
+    return len(state.ready_pods("web")) == 2
+
+
+@pytest.mark.parametrize(
+    ("fault", "seconds", "recovery"),
+    [(OUTAGE, 0, 0), (OUTAGE, 5, 12), (OUTAGE, 200, 63), (PARTITION, 44, 0), (PARTITION, 240, 22)],
+)
+def test_the_back_off_grows_with_the_outage(scaled_after, fault, seconds, recovery):
+    cluster = scaled_after(fault, seconds)
+    healed_at = cluster.state.clock
+    assert cluster.run_until(has_two_pods, within=100)
+    assert cluster.state.clock - healed_at == recovery
+
+
+def test_converge_waits_for_the_back_off_and_no_node_is_lost_meanwhile(scaled_after):
+    cluster = scaled_after(OUTAGE, 100)
+    assert not cluster.run_until(lambda state: not state.ready_pods("web"), within=30)
+    assert cluster.converge()
+    assert cluster.kubectl.scale("web", 3)
+    assert cluster.run_until(lambda state: len(state.ready_pods("web")) == 3, within=0)
+
+
+@pytest.mark.parametrize(
+    ("fault", "wait"),
+    [
+        (OUTAGE, lambda cluster: cluster.run_until(has_two_pods, within=30)),
+        (OUTAGE, lambda cluster: cluster.converge(max_rounds=1)),
+        (PARTITION, lambda cluster: cluster.run_until(has_two_pods, within=10)),
+    ],
+    ids=["run_until", "converge", "partition"],
+)
+def test_a_missed_deadline_names_the_back_off(scaled_after, fault, wait):
+    cluster = scaled_after(fault, 240)
+    with recording_reads(wait) as reads:
+        assert not wait(cluster)
+    lines = explain_failure(cluster.current_run, reads).lines()
+    assert any("are in back-off after" in each and fault[1] in each for each in lines), lines
