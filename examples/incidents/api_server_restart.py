@@ -2,13 +2,16 @@
 
 On single-node OpenShift, the API server can be away for a minute, and controllers that could not
 renew their Leases in that time exited. OpenShift raised its Lease times to tolerate that minute.
-The price is a slower takeover from a holder that has really died.
+The price is a slower takeover from a holder that has really died. The controllers do not
+resume sooner, because their watches back off meanwhile.
 
 Source: https://github.com/openshift/cluster-config-operator/pull/213
 """
 
+from hypothesis.stateful import invariant
+
 from wavetank import ControlPlaneConfig
-from wavetank.stateful import FullMachine, controllers_reconcile
+from wavetank.stateful import FullMachine
 
 
 class Restart(FullMachine):
@@ -19,7 +22,9 @@ class Restart(FullMachine):
     user_operations = []
     check_model = False
 
-    controllers_resume = controllers_reconcile(within=65)
+    @invariant()
+    def scheduler_keeps_its_lease(self):
+        assert self.state.controller_leaders("scheduler")
 
 
 TestRestart = Restart.TestCase

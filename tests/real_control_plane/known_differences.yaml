@@ -22,13 +22,6 @@
     nodes-static-pod-backs-off: [write, watch, cached-list, balancer, reconcile, schedule]
     nodes-quorum-is-lost-with-static-pods: [write, watch, cached-list, balancer]
 
-- real: >-
-    The kubelet reconnects 2 s after a cut of 180 s, but sees its changed pod and Node only 23 s
-    later, probably when the back-off of its informers ends. The node is Ready after 30.7 s.
-  model: Informers have no back-off, so the node is Ready at once.
-  differs:
-    nodes-two-of-three-are-cut-off: [node]
-
 - real: A paused API server sends nothing, so a client waits until its own timeout.
   model: The client gets the API server's timeout.
   differs:

@@ -74,7 +74,7 @@
     liveness-too-fast: ["new pod: web starts earlier on real nodes"]
 
 - kubernetes: Takes up to about ten seconds after a partition to report its pods as Ready again.
-  model: Reports them at once.
+  model: Reports them when the back-off of its watches ends, here after five seconds.
   racy:
     cut-spread: ["old pod: ready later on real nodes"]
     cut-single: ["old pod: ready later on real nodes"]
