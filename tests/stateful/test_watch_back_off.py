@@ -63,7 +63,12 @@ def test_converge_waits_for_the_back_off_and_no_node_is_lost_meanwhile(scaled_af
 )
 def test_a_missed_deadline_names_the_back_off(scaled_after, fault, wait):
     cluster = scaled_after(fault, 240)
-    with recording_reads(wait) as reads:
-        assert not wait(cluster)
+
+    def check():
+        assert wait(cluster)
+
+    with recording_reads("check") as reads, pytest.raises(AssertionError) as failure:
+        check()
+    reads.note_failure(failure.tb)
     lines = explain_failure(cluster.current_run, reads).lines()
     assert any("are in back-off after" in each and fault[1] in each for each in lines), lines

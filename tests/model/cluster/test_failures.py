@@ -103,7 +103,9 @@ def test_partitioned_node_keeps_running_its_pods(running):
     assert "partitioned" in running.why_not(CatchUp("kubelet-n1"))
     assert len(running.state.machine("n1").pods) == 1
     assert len(running.pods()) == 3
-    running.do(HealNode("n1"), CatchUp("kubelet-n1"))
+    running.do(HealNode("n1"))
+    assert "back-off" in running.why_not(Relist("kubelet-n1/Pod@n1"))
+    running.do(PassTime(10), Relist("kubelet-n1/Pod@n1"), CatchUp("kubelet-n1"))
     assert len(running.pods()) == 2
 
 
