@@ -53,19 +53,16 @@ def test_converge_waits_for_the_back_off_and_no_node_is_lost_meanwhile(scaled_af
 
 
 @pytest.mark.parametrize(
-    ("fault", "wait"),
-    [
-        (OUTAGE, lambda cluster: cluster.run_until(has_two_pods, within=30)),
-        (OUTAGE, lambda cluster: cluster.converge(max_rounds=1)),
-        (PARTITION, lambda cluster: cluster.run_until(has_two_pods, within=10)),
-    ],
-    ids=["run_until", "converge", "partition"],
+    ("fault", "wait"), [(OUTAGE, "run_until"), (OUTAGE, "converge"), (PARTITION, "run_until")]
 )
 def test_a_missed_deadline_names_the_back_off(scaled_after, fault, wait):
     cluster = scaled_after(fault, 240)
 
     def check():
-        assert wait(cluster)
+        if wait == "converge":
+            assert cluster.converge(max_rounds=1)
+        else:
+            assert cluster.run_until(has_two_pods, within=10)
 
     with recording_reads("check") as reads, pytest.raises(AssertionError) as failure:
         check()
