@@ -27,7 +27,7 @@ from wavetank.model.chunks import (
     count_keys_before,
     insert_sorted,
 )
-from wavetank.model.identity_cache import memoize_last_call
+from wavetank.model.identity_cache import memoize_last_call, memoize_recent_calls
 
 K = TypeVar("K")
 V = TypeVar("V")
@@ -345,6 +345,14 @@ def _memoized_diff(
     if keys is not None:
         changes = [(key, before.get(key), after.get(key)) for key in sorted(keys)]  # type: ignore[type-var]
         return tuple([row for row in changes if row[1] is not row[2]])
+    return _diff_without_history(before, after)
+
+
+@memoize_recent_calls(16)
+def _diff_without_history(
+    before: FrozenMap[K, V], after: FrozenMap[K, V]
+) -> tuple[EntryChange[K, V], ...]:
+    """Compare the entries. One step may change several maps, which each caller diffs in turn."""
     if isinstance(before, _ChunkedFrozenMap) and isinstance(after, _ChunkedFrozenMap):
         old, new = before.chunks, after.chunks
         found = diff_entries(old.without_those_of(new), new.without_those_of(old))

@@ -22,13 +22,13 @@ from wavetank.model.cluster.request_paths import Router
 from wavetank.model.cluster.request_targets import CONTAINER, RequestTarget
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.identity_cache import memoize_recent_calls
-from wavetank.model.kubelet.kubelet import kubelet_process_name
 from wavetank.model.machines.forwarding import ServiceChain
+from wavetank.model.machines.listening import response_changes_after
 from wavetank.model.semantic_types import NodeName, ObjectKey, ProcessName
 from wavetank.model.services.cluster_dns import CLUSTER_DNS
 from wavetank.model.services.gateway import ROUTE_KINDS
 from wavetank.model.services.ingress import INGRESS_CONTROLLER
-from wavetank.model.services.load_balancer import is_load_balancer_member
+from wavetank.model.services.load_balancer import has_load_balancer, is_load_balancer_member
 from wavetank.model.services.proxy import KUBE_PROXY_PREFIX, needs_proxy_rules, slice_service_key
 
 if TYPE_CHECKING:
@@ -61,6 +61,7 @@ class RequestChanges:
         options: Mapping[str, Any] | None = None,
     ) -> None:
         self._options = None if needs or len(start.nodes) <= MAX_SCANNED_NODES else options
+        self._has_long_connections = options is None or bool(options.get("connection_seconds"))
         self._succeeding: set[str] = set()
         self._plane, self._needs = start, needs
         self._shared_view = Router(start).shared_view
@@ -128,13 +129,15 @@ class RequestChanges:
             yield _EVERY_SERVICE
 
     def _in_caches(self, before: ControlPlane, after: ControlPlane) -> Iterator[str]:
-        has_changed = False
+        moves = set()  # most proxies share their informers, and make the same move
         for stream in ROUTING_STREAMS:
             informers = (each.informers.get(stream, _NOTHING) for each in (before, after))
             for name, old, new in _changes(*informers):
                 if not name.startswith(KUBE_PROXY_PREFIX) and name not in _SHARED_PROCESSES:
                     continue
-                has_changed = True
+                if (move := (id(old), id(new), stream, name in _SHARED_PROCESSES)) in moves:
+                    continue
+                moves.add(move)
                 if old and new and old.position and new.position:
                     keys = self._in_cache(old.objects, new.objects)
                     if name not in _SHARED_PROCESSES and self._is_on_other_nodes(
@@ -144,7 +147,7 @@ class RequestChanges:
                     yield from keys
                 else:
                     yield _EVERY_SERVICE
-        if has_changed:  # another proxy may be the most advanced now
+        if moves:  # another proxy may be the most advanced now
             last, self._shared_view = self._shared_view, Router(after).shared_view
             yield from self._between(last, self._shared_view)
 
@@ -159,6 +162,7 @@ class RequestChanges:
     def _on_machines(self, before: ControlPlane, after: ControlPlane) -> Iterator[str]:
         if before.nodes != after.nodes:
             yield _EVERY_SERVICE
+        rerouted: set[str] = set()
         for name, old, new in _changes(before.machines, after.machines):
             if not old or not new or old.node != new.node:
                 yield _EVERY_SERVICE
@@ -168,6 +172,9 @@ class RequestChanges:
             for _, was, now in _changes(old.pods, new.pods):
                 yield from self._behind((now or was).key)
             for destination, was, now in _changes(old.forwarding.chains, new.forwarding.chains):
+                services = {each.service for each in (was, now) if each}
+                if services <= rerouted:
+                    continue
                 is_repeated = (
                     was
                     and now
@@ -178,7 +185,8 @@ class RequestChanges:
                     and not self._depends_on_node(before, now.service)
                 )
                 if was != now and not is_repeated:
-                    yield from (each.service for each in (was, now) if each)
+                    rerouted |= services
+        yield from rerouted
 
     def _in_processes(self, before: ControlPlane, after: ControlPlane) -> Iterator[str]:
         for name, old, new in _changes(before.processes, after.processes):
@@ -196,14 +204,24 @@ class RequestChanges:
             return
         yield from before.health_checks
         for node, machine in after.machines.items():
-            skew = after.processes[ProcessName(kubelet_process_name(node))].skew
-            since = min(before.clock, after.clock) + skew
-            for sandbox in machine.pods.values():
-                for run in sandbox.containers:
-                    if run.answers and run.answers[-1] > since:
-                        yield from self._behind(sandbox.key)
-        for key in _terminating(after.objects(Pod)):
-            yield from self._behind(key)
+            since = after.node_time(node) - max(after.clock - before.clock, 0)
+            for _, key in response_changes_after(machine, since):
+                yield from self._behind(key)
+        for pod in _terminating(after.objects(Pod)):
+            yield from self._timing_termination(after, pod)
+
+    def _timing_termination(self, plane: ControlPlane, pod: Pod) -> Iterator[str]:
+        """Yield the Services to which it matters for how long a pod has been terminating.
+
+        That is few of them, which counts because the pods of a lost node terminate for ever.
+        """
+        machine = plane.machines.get(pod.spec.node_name)
+        is_on_node = machine is not None and pod.metadata.uid in machine.pods
+        is_timed = is_on_node and (self._has_long_connections or plane.config.has_instant_overload)
+        for key in self._behind(key_of(pod)):
+            service = plane.object(Service, key)
+            if is_timed or (service is not None and has_load_balancer(service)):
+                yield key
 
     def _under_load(self, before: ControlPlane, after: ControlPlane) -> Iterator[str]:
         """Yield the Services of pods with a load, whose share and capacity other pods change."""
@@ -291,5 +309,5 @@ def _needing_rules(services: tuple[Service, ...]) -> frozenset[ObjectKey]:
 
 
 @memoize_recent_calls(8)
-def _terminating(pods: tuple[Pod, ...]) -> list[ObjectKey]:
-    return [key_of(each) for each in pods if each.metadata.deletion_timestamp is not None]
+def _terminating(pods: tuple[Pod, ...]) -> list[Pod]:
+    return [each for each in pods if each.metadata.deletion_timestamp is not None]

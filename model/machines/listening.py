@@ -6,14 +6,17 @@ pod without scripted behaviour accepts connections when it is ready.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from bisect import bisect_right
+from collections.abc import Mapping, Sequence
+from operator import itemgetter
 
 from wavetank.model.api.pod import Pod
 from wavetank.model.evolve import evolve
+from wavetank.model.identity_cache import memoize_recent_calls
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.machines.container import ContainerRun
-from wavetank.model.machines.machine import Sandbox
-from wavetank.model.semantic_types import Moment
+from wavetank.model.machines.machine import Machine, Sandbox
+from wavetank.model.semantic_types import Moment, ObjectKey, Uid
 
 
 def accepts_connection(
@@ -57,6 +60,22 @@ def is_responsive(run: ContainerRun, now: Moment) -> bool:
     """Return whether a container with scripted behaviour responds at this time."""
     # ``answers`` holds the times at which it alternately starts and stops responding.
     return sum(when <= now for when in run.answers) % 2 == 1
+
+
+def response_changes_after(machine: Machine, now: Moment) -> list[tuple[Moment, ObjectKey]]:
+    """Return each later time at which a container begins or ceases to respond, with its pod."""
+    changes = _response_changes(machine.pods)
+    return changes[bisect_right(changes, now, key=itemgetter(0)) :]
+
+
+@memoize_recent_calls(1024)
+def _response_changes(pods: Mapping[Uid, Sandbox]) -> list[tuple[Moment, ObjectKey]]:
+    return sorted(
+        (moment, sandbox.key)
+        for sandbox in pods.values()
+        for run in sandbox.containers
+        for moment in run.answers
+    )
 
 
 def closing_time(run: ContainerRun) -> Moment | None:

@@ -15,6 +15,7 @@ from wavetank.core.runs.enabled_actions import enabled_actions
 from wavetank.core.support.errors import BadInput
 from wavetank.model.cluster.request_changes import RequestChanges
 from wavetank.model.cluster.request_targets import resolve_needs
+from wavetank.model.evolve import evolve
 from wavetank.stateful import (
     KubeMachine,
     NetworkMachine,
@@ -204,6 +205,44 @@ def test_every_changed_result_is_noticed(tmp_path, base, lag, seed):
         assert changed is None or different <= changed, action
         last, differences, skipped = now, differences + len(different), skipped + (changed == set())
     assert differences and skipped
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("options", [{}, {"connection_seconds": 3}])
+def test_every_change_with_time_alone_is_noticed(tmp_path, tank_simulation, options):
+    local = {"type": "LoadBalancer", "externalTrafficPolicy": "Local"}
+    documents = [*app(replicas=1, sleep=8), *app("lb", 1, sleep=20, **local)]
+    cluster = tank_simulation(write(tmp_path, documents), config=timing(), check_model=False)
+    for pod in cluster.state.objects("Pod"):
+        assert cluster.kubectl.scale(pod.metadata.labels["app"], 0)
+    changed_with_time = set()
+    for _ in range(4):
+        cluster.run_for(1)
+        before = cluster._wavetank.plane
+        after = evolve(before, clock=before.clock + 7)
+        different = {
+            key
+            for key in ("default/web", "default/lb")
+            if before.failing_requests(f"service/{key}", **options)
+            != after.failing_requests(f"service/{key}", **options)
+        }
+        assert different <= RequestChanges(before, {}, options).advance(after)
+        changed_with_time |= different
+    assert changed_with_time == ({"default/web", "default/lb"} if options else {"default/lb"})
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("fault", "options"), [("crash_node", {"connection_seconds": 3}), ("cut_node", {})]
+)
+def test_pods_of_a_lost_node_cause_no_further_request(tmp_path, tank_simulation, fault, options):
+    cluster = tank_simulation(write(tmp_path, app()), config=timing(), check_model=False)
+    assert cluster.inject(fault, cluster.state.pods_of("web")[0].spec.node_name)
+    cluster.run_for(400)
+    plane = cluster._wavetank.plane
+    assert any(pod.metadata.deletion_timestamp for pod in plane.objects("Pod"))
+    changes = RequestChanges(plane, {}, options)
+    assert changes.advance(evolve(plane, clock=plane.clock + 10)) == set()
 
 
 @pytest.mark.slow

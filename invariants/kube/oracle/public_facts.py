@@ -197,6 +197,12 @@ def delivered_objects(plane: ControlPlane, name: str, stream: str = "") -> list[
 
 
 @mark_as_public
+def has_custom_plugins(plane: ControlPlane, scheduler: str) -> bool:
+    """Return whether a scheduler runs a user's plugin."""
+    return bool(plane.processes[ProcessName(scheduler)].memory.plugins)
+
+
+@mark_as_public
 def is_blocked_by_custom_plugin(plane: ControlPlane, scheduler: str, pod: Pod) -> bool:
     """Return whether a user's scheduler plugin keeps this pod out, or makes any pod wait.
 

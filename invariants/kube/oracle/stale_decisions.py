@@ -18,6 +18,7 @@ from wavetank.invariants.kube.oracle.names import (
 )
 from wavetank.invariants.kube.oracle.public_facts import (
     awaited_requests,
+    has_custom_plugins,
     has_process,
     is_blocked_by_custom_plugin,
 )
@@ -50,6 +51,7 @@ def overtaken_processes(
             # A scheduler is also in the middle of a sync while a plugin makes a pod wait. The call
             # reports that for any pod, so one suffices.
             name.startswith(SCHEDULER_PROCESS)
+            and has_custom_plugins(before, name)
             and any(
                 is_blocked_by_custom_plugin(before, name, p) for p in before.objects(Pod.kind)[:1]
             )

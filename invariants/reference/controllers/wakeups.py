@@ -273,12 +273,12 @@ def _is_ready_for_check(plane: ControlPlane, name: ProcessName) -> bool:
     """
     process = plane.processes[name]
     return (
-        process.up
+        len(plane.store.keys) <= MAX_OBJECTS
+        and process.up
         and not process.running
         and (process.candidacy is None or process.candidacy.leads)
         and (_controller_name(name) == QUOTA_CONTROLLER or has_received_all_events(plane, name))
         and not has_process(plane, CLIENTS_PROCESS)
-        and len(plane.store.keys) <= MAX_OBJECTS
         and not was_fault_injected(plane, "restore etcd")
     )
 

@@ -139,7 +139,7 @@ def _status_time(node: Node) -> int:
 
 def _with_other_heartbeats(health: NodeHealth, memory: Any, view: View) -> NodeHealth:
     """Count a kubelet's new status as a heartbeat, and also one that the schedule has skipped."""
-    news = health.news
+    news = dict(health.news.items())
     status_times = health.status_times
     for node in view.list(Node):
         name = node.metadata.name
@@ -152,8 +152,8 @@ def _with_other_heartbeats(health: NodeHealth, memory: Any, view: View) -> NodeH
         renewed, observed_at = news[name]
         if name in memory.heard and memory.heard[name].is_assumed:
             observed_at = max(observed_at, memory.heard[name].at)
-        news = news.set(name, (renewed, view.now if is_new else observed_at))
-    return evolve(health, news=news, status_times=status_times)
+        news[name] = (renewed, view.now if is_new else observed_at)
+    return evolve(health, news=FrozenMap.in_order(news), status_times=status_times)
 
 
 def _start_sync(health: NodeHealth, view: View, is_prompt: bool = False) -> NodeHealth:
