@@ -31,6 +31,11 @@ class EventLog:
             _step(run.model, before, run.actions[-1], self._events)
             self._counts.append(len(self._events))
 
+    def note_steps_without_events(self, start: int, count: int) -> None:
+        """Add ``count`` steps that follow the first ``start``, if the Events of those are known."""
+        if len(self._counts) == start + 1:
+            self._counts += [len(self._events)] * count
+
     def objects(self, run: Run[Any], steps: int) -> tuple[Event, ...]:
         """Return the Events after this many steps. Repeats are one object with a count."""
         if len(self._counts) <= steps:

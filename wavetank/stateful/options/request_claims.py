@@ -232,6 +232,11 @@ def is_request_claim(function: Callable[..., Any]) -> bool:
     return hasattr(function, _CLAIM_ATTRIBUTE)
 
 
+def has_needs(function: Callable[..., Any]) -> bool:
+    """Return whether an invariant's function is a request claim with ``needs``."""
+    return is_request_claim(function) and "needs" in getattr(function, _CLAIM_ATTRIBUTE).options
+
+
 def services_of_claims(
     functions: Iterable[Callable[..., Any]], plane: ControlPlane
 ) -> set[ObjectKey]:

@@ -1,0 +1,121 @@
+"""Takes the equal turns of a large cluster's nodes together (``model/cluster/equal_turns.py``).
+
+The run gets the same actions and the same state as if they had been taken one by one. The first
+turn is checked step by step, and the others as one change. If that check finds anything, they are
+taken one by one after all, so a failure has the same step and the same message.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from wavetank.core.traces.machines import ONE_LINE_CLAIM_ATTRIBUTE
+from wavetank.invariants.invariant import is_user_declared
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.controller_registry import KUBELET_PREFIX
+from wavetank.model.cluster.equal_turns import JointTurns, repeat_heartbeat, repeat_proxy_turn
+from wavetank.model.cluster.process_actions import CatchUp, Reconcile
+from wavetank.model.identity_cache import memoize_last_call
+from wavetank.model.interface import Action
+from wavetank.model.semantic_types import ProcessName
+from wavetank.model.services.proxy import KUBE_PROXY_PREFIX
+from wavetank.stateful.execution.scripts import EntryActionSpan
+from wavetank.stateful.options.request_claims import has_needs
+
+if TYPE_CHECKING:
+    from wavetank.invariants.checker import Checker, CheckerState
+    from wavetank.stateful.execution.execution import Execution
+
+MIN_NODES = 16
+"""Number of nodes from which turns are taken together."""
+
+
+class SharedTurns:
+    """Takes the steps of one wait in a plain test."""
+
+    def __init__(self, execution: Execution[Any]) -> None:
+        self._execution = execution
+        self._taken: set[ProcessName] = set()
+        self._failed_at: int | None = None
+
+    def advance(self, action: Action) -> None:
+        """Take a step of the fair schedule, and the turns that follow and repeat it."""
+        execution, run = self._execution, self._execution.run
+        name = action.process if type(action) is CatchUp else None
+        if name in self._taken:  # the schedule is still in the same pass
+            self._taken.remove(name)
+            return
+        self._taken.clear()
+        before, readings = run.state, run.readings
+        execution.advance(action, as_is=True)
+        if name is None or not name.startswith((KUBELET_PREFIX, KUBE_PROXY_PREFIX)):
+            return
+        if not _can_share(execution) or self._failed_at == before.clock:
+            return
+        execution.check_last_action()
+        turns = self._repeat(name, before, readings)
+        if turns is not None and not self._take(turns):
+            self._failed_at = before.clock
+
+    def _repeat(
+        self, first: ProcessName, before: ControlPlane, readings: CheckerState
+    ) -> JointTurns | None:
+        """Return the turns that repeat the last one, which began with these ``readings``."""
+        execution, run = self._execution, self._execution.run
+        following = execution.schedule.processes_after(first)
+        if first.startswith(KUBELET_PREFIX):
+            return repeat_heartbeat(run.state, first, following)
+        claims = execution.own_invariants
+        if claims.false_since or any(has_needs(each.function) for each in claims.invariants):
+            return None
+        if run.readings is not readings:  # the checker remembers something about each proxy
+            return None
+        steps = run.small_steps(before, run.actions[-1])
+        keys = [step.key for step, _ in steps if type(step) is Reconcile]
+        return repeat_proxy_turn(before, run.state, first, keys, following)
+
+    def _take(self, turns: JointTurns) -> bool:
+        """Take the turns, unless a check fails or a deadline begins. Return whether it has."""
+        execution, run = self._execution, self._execution.run
+        names, transition = turns
+        actions = list(map(execution.schedule.turn_of, names))
+        state, readings, start = run.state, run.readings, len(run.actions)
+        running, deadlines = execution.running, dict(execution.own_invariants.false_since)
+        run.take_together(actions, transition)
+        try:
+            execution.check_new_step()
+            holds = execution.own_invariants.false_since == deadlines
+        except AssertionError:
+            holds = False
+        if not holds:
+            run.roll_back(state, readings, start)
+            run.set_outcome(())
+            execution.running = running
+            execution.own_invariants.false_since = deadlines
+            return False
+        execution.events.note_steps_without_events(start, len(actions))
+        if not execution.is_in_user_call and execution.first_action is not None:
+            positions = enumerate(actions, start)
+            execution.spans += (EntryActionSpan(each, at, at + 1) for at, each in positions)
+        self._taken = set(names)
+        return True
+
+
+def _can_share(execution: Execution[Any]) -> bool:
+    """Return whether the cluster is large, and only built-in code sees a state between turns."""
+    plane = execution.run.state
+    if type(plane) is not ControlPlane or len(plane.nodes) < MIN_NODES:
+        return False
+    if plane.etcd is not None or plane.infrastructure is not None or plane.config.real_components:
+        return False
+    if execution.machine.defect or execution.rule_run or execution.outages is not None:
+        return False
+    claims = (each.function for each in execution.own_invariants.invariants)
+    if not all(hasattr(each, ONE_LINE_CLAIM_ATTRIBUTE) for each in claims):
+        return False
+    return _is_built_in(execution.run.checker)
+
+
+@memoize_last_call
+def _is_built_in(checker: Checker[Any]) -> bool:
+    return not any(map(is_user_declared, checker.invariants))
