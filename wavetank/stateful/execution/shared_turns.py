@@ -68,6 +68,8 @@ class SharedTurns:
         claims = execution.own_invariants
         if claims.false_since or any(has_needs(each.function) for each in claims.invariants):
             return None
+        if execution.outages is not None and execution.outages.accepted.entries:
+            return None  # an accepted failure is recorded, and raises nothing
         if run.readings is not readings:  # the checker remembers something about each proxy
             return None
         steps = run.small_steps(before, run.actions[-1])
@@ -108,7 +110,7 @@ def _can_share(execution: Execution[Any]) -> bool:
         return False
     if plane.etcd is not None or plane.infrastructure is not None or plane.config.real_components:
         return False
-    if execution.machine.defect or execution.rule_run or execution.outages is not None:
+    if execution.machine.defect or execution.rule_run:
         return False
     claims = (each.function for each in execution.own_invariants.invariants)
     if not all(hasattr(each, ONE_LINE_CLAIM_ATTRIBUTE) for each in claims):
