@@ -56,16 +56,17 @@ _NEXT_HEARTBEAT = Reconciled(HEARTBEAT_SECONDS)
 
 
 def repeat_heartbeat(
-    plane: ControlPlane, first: ProcessName, following: Iterable[ProcessName]
+    before: ControlPlane, plane: ControlPlane, first: ProcessName, following: Iterable[ProcessName]
 ) -> JointTurns | None:
-    """If ``first`` has just renewed its Lease, compute the next turns that do nothing else."""
+    """If ``first`` has only renewed its Lease since ``before``, compute equal turns that follow."""
     server = plane.server_of(first)
     cache, store = server.cache, plane.store
-    if cache is None or cache.revision != store.revision - 1 or server.name in plane.stalled:
+    if cache is None or cache.revision != before.store.revision or server.name in plane.stalled:
         return None
     if plane.admission is not None or any(map(cache.objects.get, _ADMISSION_KINDS)):
         return None  # a webhook or a policy may treat each Lease differently
-    if [type(each.current.value) for each in store.events_after(cache.revision)] != [Lease]:
+    written = [type(each.current.value) for each in store.events_after(cache.revision)]
+    if written != [Lease] or plane.machines is not before.machines:
         return None
     kubelets, writes = {}, []
     for name in following:
@@ -139,8 +140,7 @@ def repeat_proxy_turn(
     for name in following:
         if not _is_peer(after, first, name, KUBE_PROXY_PREFIX, ()):
             break
-        is_equal = all(informers[name] == informers[first] for informers in watchers)
-        if not is_equal or after.processes[name].skew != after.processes[first].skew:
+        if any(informers[name] != informers[first] for informers in watchers):
             break
         node = name.removeprefix(KUBE_PROXY_PREFIX)
         machine = after.machines[node]
@@ -191,7 +191,7 @@ class _Reconcile(NamedTuple):
 def _run_reconcile(
     controller: Controller, view: Any, key: str, memory: Any, machine: Machine
 ) -> _Reconcile | None:
-    """Run a reconcile whose updates succeed. Return None if it has any effect but rules."""
+    """Run a reconcile whose updates succeed. Return None if it needs more than the machine."""
     program = controller.reconcile(view, key)
     updates: list[Update] = []
     reply: Any = None

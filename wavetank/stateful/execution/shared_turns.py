@@ -64,7 +64,7 @@ class SharedTurns:
         execution, run = self._execution, self._execution.run
         following = execution.schedule.processes_after(first)
         if first.startswith(KUBELET_PREFIX):
-            return repeat_heartbeat(run.state, first, following)
+            return repeat_heartbeat(before, run.state, first, following)
         claims = execution.own_invariants
         if claims.false_since or any(has_needs(each.function) for each in claims.invariants):
             return None
