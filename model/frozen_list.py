@@ -8,7 +8,7 @@ items compare and hash equal, however they were built.
 from __future__ import annotations
 
 from bisect import bisect_right
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from itertools import chain, islice
 from typing import Any, Generic, TypeVar, overload
 
@@ -21,11 +21,18 @@ _CHUNK_SIZE = 128
 class _Chunk(Generic[T]):
     """A run of adjacent items, with the lazily computed sum of their hashes."""
 
-    __slots__ = ("_total", "items")
+    __slots__ = ("_terms", "_total", "items")
 
     def __init__(self, items: tuple[T, ...]) -> None:
         self.items = items
         self._total: int | None = None
+        self._terms: tuple[object, frozenset[Hashable]] | None = None
+
+    def has(self, terms_of: Callable[[T], Iterable[Hashable]], term: Hashable) -> bool:
+        """Return whether ``terms_of`` gives this term for any item."""
+        if self._terms is None or self._terms[0] is not terms_of:
+            self._terms = terms_of, frozenset(chain.from_iterable(map(terms_of, self.items)))
+        return term in self._terms[1]
 
     def total(self) -> int:
         """Return the sum of the items' hashes. Sums make a list's hash independent of chunking."""
@@ -102,11 +109,18 @@ class FrozenList(Sequence[T], Generic[T]):
             ),
         )
 
-    def after(self, value: Any, key: Callable[[T], Any], until: Any = None) -> tuple[T, ...]:
+    def after(
+        self,
+        value: Any,
+        key: Callable[[T], Any],
+        until: Any = None,
+        wanted: tuple[Callable[[T], Iterable[Hashable]], Hashable] | None = None,
+    ) -> tuple[T, ...]:
         """Return the items whose ``key`` is above ``value`` and, if given, at most ``until``.
 
         The list must be sorted by ``key``. The cost depends on the size of the result, not of the
-        list.
+        list. ``wanted`` is a function that gives the terms of an item, and one term. The result
+        then leaves out most of the items that lack this term, in whole chunks.
         """
         chunks = self._chunks
         if self._size > 1 and len(last := chunks[-1].items) > 1 and key(last[-2]) <= value:
@@ -127,7 +141,8 @@ class FrozenList(Sequence[T], Generic[T]):
             items = chunks[chunk_index].items
             start = bisect_right(items, value, 0 if chunk_index else self._dropped, key=key)
             end = len(items) if until is None else bisect_right(items, until, start, key=key)
-            found += items[start:end]
+            if wanted is None or end - start < _CHUNK_SIZE or chunks[chunk_index].has(*wanted):
+                found += items[start:end]
             if end < len(items):
                 break
         return tuple(found)

@@ -71,3 +71,17 @@ def test_range_query_works_in_any_chunk() -> None:
             later = tuple(each for each in items if each > value)
             assert items.after(value, int) == later
             assert items.after(value, int, value + 2) == tuple(n for n in later if n <= value + 2)
+
+
+@pytest.mark.parametrize("dropped", [0, 5, 130])
+def test_range_query_for_a_term_skips_only_chunks_without_it(dropped) -> None:
+    def terms_of(number):
+        return (number % 700,)
+
+    numbers = FrozenList(range(3000)).drop(dropped)
+    for first, last, term in [(-1, None, 3), (127, 2047, 128), (703, 2803, 3), (300, 2900, 699)]:
+        every = numbers.after(first, int, last)
+        few = numbers.after(first, int, last, (terms_of, term))
+        assert [e for e in few if e % 700 == term] == [e for e in every if e % 700 == term]
+        assert set(few) < set(every)
+    assert len(numbers.after(0, int, None, (terms_of, "absent"))) < 256

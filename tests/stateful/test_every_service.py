@@ -218,7 +218,7 @@ def test_every_change_with_time_alone_is_noticed(tmp_path, tank_simulation, opti
     changed_with_time = set()
     for _ in range(4):
         cluster.run_for(1)
-        before = cluster._wavetank.plane
+        before = cluster.state
         after = evolve(before, clock=before.clock + 7)
         different = {
             key
@@ -239,7 +239,7 @@ def test_pods_of_a_lost_node_cause_no_further_request(tmp_path, tank_simulation,
     cluster = tank_simulation(write(tmp_path, app()), config=timing(), check_model=False)
     assert cluster.inject(fault, cluster.state.pods_of("web")[0].spec.node_name)
     cluster.run_for(400)
-    plane = cluster._wavetank.plane
+    plane = cluster.state
     assert any(pod.metadata.deletion_timestamp for pod in plane.objects("Pod"))
     changes = RequestChanges(plane, {}, options)
     assert changes.advance(evolve(plane, clock=plane.clock + 10)) == set()

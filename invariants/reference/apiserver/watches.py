@@ -7,12 +7,22 @@ etcd's history, not with a watch cache. Compacted revisions cannot be checked.
 from __future__ import annotations
 
 from collections.abc import Iterator
+from operator import attrgetter
 
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.reference.oracle.state import informers
 from wavetank.model.api.meta import key_of
 from wavetank.model.cluster.cluster import ControlPlane, split_informer_name
 from wavetank.model.cluster.process_actions import Receive
+from wavetank.model.etcd.mvcc import Event
+
+_revision = attrgetter("revision")
+
+
+def _streams_of(event: Event) -> tuple[tuple[str, str], ...]:
+    """Return the kind and the node of each stream that has this event; "" for all nodes."""
+    obj = event.current.value
+    return (obj.kind, ""), (obj.kind, obj.spec.node_name if obj.kind == "Pod" else key_of(obj))
 
 
 @transition(
@@ -38,9 +48,10 @@ def watch_delivers_each_change_once_in_order(
         return
     # A stream is a kind, or KIND@NODE if it is restricted to one node.
     kind, _, node = stream.partition("@")
-    for event in before.store.events_after(previous, current - 1):
+    wanted = _streams_of, (kind, node)  # a quiet stream may have missed hours of other writes
+    for event in before.store.history.after(previous, _revision, current - 1, wanted):
         obj = event.current.value
-        if obj.kind == kind and node in ("", obj.spec.node_name if kind == "Pod" else key_of(obj)):
+        if obj.kind == kind and (kind, node) in _streams_of(event):
             verb = "deletion" if event.kind == "delete" else "change"
             yield (
                 f"the watch of {process} went from resourceVersion "

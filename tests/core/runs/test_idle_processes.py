@@ -88,10 +88,12 @@ def test_a_new_condition_of_the_guard_needs_no_change_of_the_schedule(monkeypatc
 
 def test_a_rollout_does_not_concern_the_kubelets_of_other_nodes(tank_simulation, tmp_path, asked):
     capacity = {"allocatable": {"cpu": "8", "pods": "110"}}
-    nodes = [document("v1", "Node", f"n{number}", status=capacity) for number in range(16)]
-    cluster = tank_simulation(write(tmp_path, nodes + service("web")), check_model=False)
+    nodes = [document("v1", "Node", f"n{number}", status=capacity) for number in range(30)]
+    manifests = write(tmp_path, nodes + service("web"))
+    cluster = tank_simulation(manifests, durations={"endpoints": 0}, check_model=False)
+    assert len(cluster.state.names) >= idle_processes.MIN_PROCESSES
     asked.clear()
     assert cluster.kubectl.set_image("web", "web:2")
     assert cluster.kubectl.rollout_status("web")
-    kubelets = [asked[f"kubelet-n{number}"] for number in range(16)]
-    assert median(kubelets) <= 2 < 5 <= asked["deployment"]
+    kubelets = [asked[f"kubelet-n{number}"] for number in range(30)]
+    assert median(kubelets) <= 2 < 5 <= asked["deployment-controller"]

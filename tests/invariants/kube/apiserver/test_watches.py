@@ -8,6 +8,8 @@ from wavetank.invariants.reference.apiserver.watches import watch_delivers_each_
 from wavetank.invariants.reference.controllers.informers import (
     informer_relist_is_never_older_than_cache,
 )
+from wavetank.model.api.kinds import store_key
+from wavetank.model.api.meta import key_of
 from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.cluster import ControlPlane, Informer
 from wavetank.model.cluster.config import KubeConfig
@@ -47,6 +49,16 @@ def test_skipped_watch_event_is_reported() -> None:
     )
     pod = after.objects("Pod")[0].metadata.name
     assert said.endswith(f"and skipped the change of Pod default/{pod} at resourceVersion {first}")
+
+
+def test_skipped_event_is_found_among_many_of_another_kind() -> None:
+    store, node, pod = BEFORE.store, BEFORE.objects("Node")[0], BEFORE.objects("Pod")[0]
+    for each in (*[node] * 400, pod, *[node] * 400):
+        store = store.put(store_key(each.kind, key_of(each)), each)
+    before = with_watch_position(evolve(BEFORE, store=store), BEFORE.store.revision)
+    after = with_watch_position(before, store.revision)
+    (said,) = watch_delivers_each_change_once_in_order(before, Receive(PODS), after)
+    assert said.endswith(f"at resourceVersion {BEFORE.store.revision + 401}")
 
 
 def test_repeated_watch_event_is_reported() -> None:
