@@ -13,7 +13,7 @@ from wavetank.model.api.kinds import store_key
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.service import Service, ServicePort, ServiceSpec
 from wavetank.model.assembled import fair_round
-from wavetank.model.cluster import informers
+from wavetank.model.cluster import informers, process_actions
 from wavetank.model.cluster.initial_addresses import with_service_addresses
 from wavetank.model.cluster.request_cache import RequestCache
 from wavetank.model.cluster.request_changes import RequestChanges
@@ -105,13 +105,37 @@ def test_informers_with_copies_of_a_cache_share_it_again(start, monkeypatch):
     assert distinct_caches() == 1
 
 
+def warmed_up(run):
+    """Take the rounds of the warm-up again. The tests of this folder share ``model.start``."""
+    state = run.model.start(evolve(run.config, warm_up=0))
+    for _ in range(run.config.warm_up):
+        state = fair_round.run_fair_round(run.model, state)
+    return state
+
+
 def test_a_warm_up_is_the_same_with_events_one_by_one(start, monkeypatch):
     run = start(9)._wavetank.run
     backlogs = calls_of(monkeypatch, informers, "deliverable_events")
-    together = run.model.start(run.config)
+    together = warmed_up(run)
     assert {"scheduler", "kube-proxy-n0"} <= {process for _, process, _ in backlogs}
     monkeypatch.setattr(fair_round, "deliver_backlog", lambda plane, *_: plane)
-    assert run.model.start(run.config) == together
+    assert warmed_up(run) == together
+
+
+def test_the_start_shares_the_turns_of_proxies_and_reaches_the_same_state(start, monkeypatch):
+    run = start(3, nodes=8)._wavetank.run
+    syncs = calls_of(monkeypatch, process_actions, "start_reconcile")
+
+    def start_and_syncs():
+        syncs.clear()
+        state = warmed_up(run)
+        return state, sum(each.name.startswith("kube-proxy") for _, each, _ in syncs)
+
+    shared, few = start_and_syncs()
+    monkeypatch.setattr(fair_round, "MIN_NODES_TO_SHARE", 100)
+    alone, many = start_and_syncs()
+    assert shared == alone
+    assert 0 < 4 * few < many
 
 
 @pytest.mark.parametrize(

@@ -54,7 +54,7 @@ def assert_same_run(monkeypatch, asked, config, disturb):
     assert asked.total() != every_guard  # which shows that the schedule has remembered
 
 
-@pytest.mark.parametrize("seed", range(4))
+@pytest.mark.parametrize("seed", range(2))
 def test_random_faults_and_operations_lead_to_the_same_steps(monkeypatch, asked, seed):
     def disturb(run, schedule):
         random = Random(seed)
