@@ -85,7 +85,8 @@ def repeat_heartbeat(
         cache = apply_etcd_event(cache, event, plane.config.watch_window)
         store = store.put(stored_key := store_key(Lease.kind, key), new)
         new, version = store.keys[stored_key].value, store.revision
-        uid, now = old.metadata.uid, plane.clock
+        uid = old.metadata.uid
+        now = plane.clock
         writes.append(
             ApiEvent("updated", Lease.kind, key, uid, version, name, new, old, request, now)
         )
@@ -107,7 +108,8 @@ def _sole_request_of_heartbeat(plane: ControlPlane, name: ProcessName) -> Update
     if not all(plane.informers[stream][name].position for stream in controller.watches):
         return None
     machine = plane.machines[controller.node]
-    view, memory = plane.view(controller), plane.processes[name].memory
+    view = plane.view(controller)
+    memory = plane.processes[name].memory
     done = _run_reconcile(controller, view, HEARTBEAT_QUEUE_KEY, memory, machine)
     if done is None or done.result != _NEXT_HEARTBEAT or len(done.updates) != 1:
         return None
@@ -136,7 +138,8 @@ def repeat_proxy_turn(
     if any(map(has_node_ports, filter(None, services))):
         return None
     watchers = [before.informers[stream] for stream in controller.watches]
-    names, machines = [], {}
+    names = []
+    machines = {}
     for name in following:
         if not _is_peer(after, first, name, KUBE_PROXY_PREFIX, ()):
             break
@@ -205,7 +208,8 @@ def _run_reconcile(
         elif type(effect) is Recall:
             reply = memory
         elif type(effect) is SetForwardingRules:
-            machine, reply = execute_command(machine, effect)[0], None
+            machine = execute_command(machine, effect)[0]
+            reply = None
         elif type(effect) is Update:
             updates.append(effect)
             reply = _ACCEPTED

@@ -40,13 +40,15 @@ class SharedTurns:
 
     def advance(self, action: Action) -> None:
         """Take a step of the fair schedule, and the turns that follow and repeat it."""
-        execution, run = self._execution, self._execution.run
+        execution = self._execution
+        run = execution.run
         name = action.process if type(action) is CatchUp else None
         if name in self._taken:  # the schedule is still in the same pass
             self._taken.remove(name)
             return
         self._taken.clear()
-        before, readings = run.state, run.readings
+        before = run.state
+        readings = run.readings
         execution.advance(action, as_is=True)
         if name is None or not name.startswith((KUBELET_PREFIX, KUBE_PROXY_PREFIX)):
             return
@@ -61,7 +63,8 @@ class SharedTurns:
         self, first: ProcessName, before: ControlPlane, readings: CheckerState
     ) -> JointTurns | None:
         """Return the turns that repeat the last one, which began with these ``readings``."""
-        execution, run = self._execution, self._execution.run
+        execution = self._execution
+        run = execution.run
         following = execution.schedule.processes_after(first)
         if first.startswith(KUBELET_PREFIX):
             return repeat_heartbeat(before, run.state, first, following)
@@ -78,11 +81,15 @@ class SharedTurns:
 
     def _take(self, turns: JointTurns) -> bool:
         """Take the turns, unless a check fails or a deadline begins. Return whether it has."""
-        execution, run = self._execution, self._execution.run
+        execution = self._execution
+        run = execution.run
         names, transition = turns
         actions = list(map(execution.schedule.turn_of, names))
-        state, readings, start = run.state, run.readings, len(run.actions)
-        running, deadlines = execution.running, dict(execution.own_invariants.false_since)
+        state = run.state
+        readings = run.readings
+        start = len(run.actions)
+        running = execution.running
+        deadlines = dict(execution.own_invariants.false_since)
         run.take_together(actions, transition)
         try:
             execution.check_new_step()
