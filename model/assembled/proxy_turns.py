@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 
 from wavetank.model.client.effects import Reconciled
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.equal_turns import _run_reconcile
+from wavetank.model.cluster.equal_turns import run_reconcile
 from wavetank.model.evolve import evolve
 from wavetank.model.semantic_types import ProcessName
 from wavetank.model.services.proxy import KUBE_PROXY_PREFIX, kube_proxy
@@ -36,7 +36,7 @@ class ProxyTurn(NamedTuple):
         machine = plane.machines[node]
         view = self.after.view(controller)
         for key in self.keys:
-            done = _run_reconcile(controller, view, key, process.memory, machine)
+            done = run_reconcile(controller, view, key, process.memory, machine)
             if done is None or done.updates or done.result not in (None, Reconciled()):
                 return None
             machine = done.machine

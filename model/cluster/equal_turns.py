@@ -60,7 +60,8 @@ def repeat_heartbeat(
 ) -> JointTurns | None:
     """If ``first`` has only renewed its Lease since ``before``, compute equal turns that follow."""
     server = plane.server_of(first)
-    cache, store = server.cache, plane.store
+    cache = server.cache
+    store = plane.store
     if cache is None or cache.revision != before.store.revision or server.name in plane.stalled:
         return None
     if plane.admission is not None or any(map(cache.objects.get, _ADMISSION_KINDS)):
@@ -68,7 +69,8 @@ def repeat_heartbeat(
     written = [type(each.current.value) for each in store.events_after(cache.revision)]
     if written != [Lease] or plane.machines is not before.machines:
         return None
-    kubelets, writes = {}, []
+    kubelets = {}
+    writes = []
     for name in following:
         if not _is_peer(plane, first, name, KUBELET_PREFIX, (HEARTBEAT_QUEUE_KEY,)):
             break
@@ -84,7 +86,8 @@ def repeat_heartbeat(
         (event,) = store.events_after(cache.revision)
         cache = apply_etcd_event(cache, event, plane.config.watch_window)
         store = store.put(stored_key := store_key(Lease.kind, key), new)
-        new, version = store.keys[stored_key].value, store.revision
+        new = store.keys[stored_key].value
+        version = store.revision
         uid = old.metadata.uid
         now = plane.clock
         writes.append(
@@ -110,7 +113,7 @@ def _sole_request_of_heartbeat(plane: ControlPlane, name: ProcessName) -> Update
     machine = plane.machines[controller.node]
     view = plane.view(controller)
     memory = plane.processes[name].memory
-    done = _run_reconcile(controller, view, HEARTBEAT_QUEUE_KEY, memory, machine)
+    done = run_reconcile(controller, view, HEARTBEAT_QUEUE_KEY, memory, machine)
     if done is None or done.result != _NEXT_HEARTBEAT or len(done.updates) != 1:
         return None
     return done.updates[0] if type(done.updates[0].obj) is Lease else None
@@ -148,7 +151,7 @@ def repeat_proxy_turn(
         node = name.removeprefix(KUBE_PROXY_PREFIX)
         machine = after.machines[node]
         for key in keys:
-            done = _run_reconcile(controller, view, key, None, machine)
+            done = run_reconcile(controller, view, key, None, machine)
             if done is None or done.updates or done.result != Reconciled():
                 return None
             machine = done.machine
@@ -191,7 +194,7 @@ class _Reconcile(NamedTuple):
     result: Reconciled | None
 
 
-def _run_reconcile(
+def run_reconcile(
     controller: Controller, view: Any, key: str, memory: Any, machine: Machine
 ) -> _Reconcile | None:
     """Run a reconcile whose updates succeed. Return None if it needs more than the machine."""
