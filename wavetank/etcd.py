@@ -28,7 +28,7 @@ from wavetank.model.etcd.requests import (
     prefix_range,
 )
 from wavetank.model.etcd.watch_stream import WatchedEvent, WatchResponse
-from wavetank.stateful.etcd_client import EtcdClient, EtcdError, EtcdWatch
+from wavetank.stateful.clients.etcd_client import EtcdClient, EtcdError, EtcdWatch
 
 __all__ = [
     "CompactReply",

@@ -17,10 +17,10 @@ from claims.witness import CLAIMS
 from wavetank.engine.timelines import first_failure, new_timeline_search
 from wavetank.search.lineage.search import LineageSearch
 from wavetank.stateful.execution.script_replay import new_machine_of_class
+from wavetank.stateful.passes.statistics import totals_of
 from wavetank.stateful.phases.context import MachineTest, running
 from wavetank.stateful.phases.timelines import MachineClient
 from wavetank.stateful.runner import _run_phase
-from wavetank.stateful.statistics import totals_of
 
 LINEAGE_STEPS = 5000
 

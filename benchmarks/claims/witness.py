@@ -19,8 +19,8 @@ from wavetank.invariants.invariant import InvariantViolation
 from wavetank.model.cluster.process_actions import Receive, Reconcile, Send
 from wavetank.model.cluster.servers import ServerReceives
 from wavetank.stateful import KubeMachine
+from wavetank.stateful.claims import request_claims
 from wavetank.stateful.execution.recovery import end_run
-from wavetank.stateful.options import request_claims
 
 
 class Running(KubeMachine):

@@ -15,9 +15,9 @@ from attrs import astuple
 
 from benchmarks.oracle.sampler import HEAL
 from wavetank.core.variants.restrictions import USER_OPERATIONS
-from wavetank.stateful.etcdctl import DEADLINE_EXCEEDED, EtcdAnswer
-from wavetank.stateful.hosts import HostAnswer
-from wavetank.stateful.worker_nodes import WorkerAnswer
+from wavetank.stateful.clients.etcdctl import DEADLINE_EXCEEDED, EtcdAnswer
+from wavetank.stateful.clients.hosts import HostAnswer
+from wavetank.stateful.clients.worker_nodes import WorkerAnswer
 
 LEADER = "leader"
 HOLDER = "holder"

@@ -4,7 +4,7 @@ import pytest
 
 import wavetank
 from wavetank import KUBE, Action, CrashNode, add_rule, fault_rule, frozen, model_named
-from wavetank.stateful.statistics import count_timeline, pop_totals
+from wavetank.stateful.passes.statistics import count_timeline, pop_totals
 
 
 @frozen

@@ -9,7 +9,7 @@ from wavetank.core.support.brief import briefly
 from wavetank.engine.client import TimelineOutcome
 from wavetank.search.timelines.search import STAGE_SHARES, SearchStage
 from wavetank.stateful import KubeMachine, runner
-from wavetank.stateful.statistics import pop_totals
+from wavetank.stateful.passes.statistics import pop_totals
 
 
 def deployment(name="web", replicas=2, strategy="RollingUpdate", spread=False, pod=""):

@@ -10,9 +10,9 @@ from tests.docs.output import assert_documented
 from tests.stateful.traffic_apps import app, write
 from wavetank.core.support.errors import BadInput
 from wavetank.stateful import KubeMachine, requests_succeed
-from wavetank.stateful.plain_summary import describe_plain_run
+from wavetank.stateful.passes.plain_summary import describe_plain_run
+from wavetank.stateful.passes.statistics import pop_totals
 from wavetank.stateful.runner import run_machine_test
-from wavetank.stateful.statistics import pop_totals
 from wavetank.stateful.support.pass_warnings import causes_of
 
 DB = "Service default/db"

@@ -20,7 +20,7 @@ from wavetank.report.explanation.history import History
 from wavetank.report.explanation.services import explain_service
 from wavetank.report.explanation.workloads import explain_workload
 from wavetank.stateful import FullMachine, KubeMachine
-from wavetank.stateful.plain_summary import describe_plain_run
+from wavetank.stateful.passes.plain_summary import describe_plain_run
 
 __all__ = ["start"]
 

@@ -18,7 +18,7 @@ from wavetank.invariants.invariant import Invariant, InvariantViolation, Kind, L
 from wavetank.invariants.invariant import is_user_declared as is_users
 from wavetank.stateful.options import built_in_invariants
 from wavetank.stateful.options.setup import load_machine_setup
-from wavetank.stateful.statistics import pop_totals
+from wavetank.stateful.passes.statistics import pop_totals
 
 pytestmark = pytest.mark.usefixtures("whole_search")
 

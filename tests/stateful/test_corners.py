@@ -22,8 +22,8 @@ from wavetank.stateful import KubeMachine, requests_succeed, within_seconds
 from wavetank.stateful.execution.script_replay import new_template_machine, rerun_script
 from wavetank.stateful.execution.scripts import MachineScript
 from wavetank.stateful.options.setup import load_machine_setup
+from wavetank.stateful.passes.statistics import pop_totals
 from wavetank.stateful.phases.drawn_assumptions import plainest
-from wavetank.stateful.statistics import pop_totals
 
 PROBED = '"web:v1", readinessProbe: {tcpSocket: {port: 80}, periodSeconds: 1}'
 

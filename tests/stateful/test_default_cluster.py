@@ -23,7 +23,7 @@ from tests.stateful.unused_objects import UNUSED, WITHOUT_UNUSED_FORM
 from wavetank.cli import main
 from wavetank.model.api.kind_table import KIND_TABLE
 from wavetank.stateful import within_seconds
-from wavetank.stateful.plain_summary import describe_plain_run
+from wavetank.stateful.passes.plain_summary import describe_plain_run
 
 OUT_OF_SERVICE = {"key": "node.kubernetes.io/out-of-service", "effect": "NoExecute"}
 

@@ -13,8 +13,8 @@ from wavetank.core.defects.source_edit import apply_edits
 from wavetank.core.traces.replay import replay
 from wavetank.invariants.invariant import InvariantViolation
 from wavetank.stateful import KubeMachine
+from wavetank.stateful.passes.statistics import pop_totals
 from wavetank.stateful.phases import deviations
-from wavetank.stateful.statistics import pop_totals
 
 pytest_plugins = ["pytester"]
 pytestmark = pytest.mark.slow

@@ -23,9 +23,9 @@ from wavetank.stateful import (
     requests_succeed,
     within_seconds,
 )
-from wavetank.stateful.options.subjects import subjects_of
+from wavetank.stateful.claims.subjects import subjects_of
+from wavetank.stateful.passes.statistics import pop_totals
 from wavetank.stateful.runner import run_machine_test
-from wavetank.stateful.statistics import pop_totals
 
 UNJUDGED = [
     manifest("v1", "Service", "bare", {"ports": [{"port": 80}]}),

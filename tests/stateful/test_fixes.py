@@ -26,7 +26,7 @@ from wavetank.manifests.fixes.edits import edit_manifests
 from wavetank.manifests.inventory.workloads import all_pod_sources
 from wavetank.search.assumptions.durations import DurationRanges, Range
 from wavetank.stateful import requests_succeed
-from wavetank.stateful.statistics import pop_totals
+from wavetank.stateful.passes.statistics import pop_totals
 
 pytestmark = pytest.mark.usefixtures("whole_search")
 

@@ -8,8 +8,8 @@ from hypothesis.stateful import initialize, invariant
 
 from wavetank.cli import main
 from wavetank.stateful import KubeMachine
-from wavetank.stateful.plain_summary import describe_plain_run
-from wavetank.stateful.statistics import pop_totals
+from wavetank.stateful.passes.plain_summary import describe_plain_run
+from wavetank.stateful.passes.statistics import pop_totals
 
 pytestmark = pytest.mark.slow
 

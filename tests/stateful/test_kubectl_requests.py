@@ -9,7 +9,7 @@ from wavetank import encode_object, is_condition_true
 from wavetank.model.api.batch import JobSpec, PodFailurePolicy
 from wavetank.model.cluster.config import batch_job
 from wavetank.stateful import FullMachine, KubeMachine, WeakPassWarning, procedure
-from wavetank.stateful.plain_summary import describe_plain_run
+from wavetank.stateful.passes.plain_summary import describe_plain_run
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:.*nothing reads the cluster")]
 

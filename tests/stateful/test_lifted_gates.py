@@ -5,7 +5,7 @@ import pytest
 from tests.fidelity.test_apply import deployment
 from tests.fidelity.test_apply import start as start
 from wavetank.stateful.execution.unsimulated_use import unsimulated_causes
-from wavetank.stateful.weak_passes import note_gaps
+from wavetank.stateful.passes.weak_passes import note_gaps
 
 
 @pytest.mark.slow

@@ -16,8 +16,8 @@ from wavetank.invariants.feasibility import z3_checks
 from wavetank.invariants.feasibility.deciders import exact
 from wavetank.stateful import FullMachine, KubeMachine
 from wavetank.stateful.options.placement_questions import Z3Check, describe_questions
-from wavetank.stateful.plain_summary import describe_plain_run
-from wavetank.stateful.statistics import count_user_code
+from wavetank.stateful.passes.plain_summary import describe_plain_run
+from wavetank.stateful.passes.statistics import count_user_code
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:Fit. nothing")]
 

@@ -9,7 +9,7 @@ from hypothesis.database import InMemoryExampleDatabase
 from hypothesis.stateful import Bundle, precondition, rule
 
 from wavetank.stateful import EtcdMachine, FullMachine, KubeMachine, RaftMachine, procedure
-from wavetank.stateful.statistics import pop_totals
+from wavetank.stateful.passes.statistics import pop_totals
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("no_shipped_traces")]
 

@@ -18,7 +18,7 @@ from wavetank.search.scenarios.seed_corpus import Scenario
 from wavetank.stateful import KubeMachine
 from wavetank.stateful.options import screening
 from wavetank.stateful.options.generated_clusters import read_scenario_draws, write_scenario_draws
-from wavetank.stateful.statistics import pop_totals
+from wavetank.stateful.passes.statistics import pop_totals
 
 pytestmark = pytest.mark.slow
 

@@ -8,7 +8,7 @@ from hypothesis._settings import local_settings
 from hypothesis.stateful import invariant, run_state_machine_as_test
 
 from wavetank.stateful import RaftMachine
-from wavetank.stateful.statistics import pop_totals
+from wavetank.stateful.passes.statistics import pop_totals
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("no_shipped_traces")]
 

@@ -11,7 +11,7 @@ from wavetank.report.hunt_summary import format_hunt_coverage, hunt_coverage_to_
 from wavetank.search import shipped_runs
 from wavetank.search.hunts.request import HuntRequest
 from wavetank.stateful import EtcdMachine, RaftMachine
-from wavetank.stateful.statistics import pop_totals
+from wavetank.stateful.passes.statistics import pop_totals
 
 pytestmark = pytest.mark.slow
 

@@ -12,7 +12,7 @@ from wavetank.core.support.errors import BadInput
 from wavetank.stateful import FullMachine, KubeMachine, RejectedRequestWarning
 from wavetank.stateful.options.cluster_source import describe_cluster_source
 from wavetank.stateful.options.setup import load_machine_setup
-from wavetank.stateful.statistics import NothingTested, pop_totals
+from wavetank.stateful.passes.statistics import NothingTested, pop_totals
 
 pytestmark = pytest.mark.usefixtures("whole_search")
 

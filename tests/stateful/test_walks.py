@@ -10,8 +10,8 @@ from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.replay import replay
 from wavetank.search import shipped_runs
 from wavetank.stateful import EtcdMachine, RaftMachine
+from wavetank.stateful.passes.statistics import pop_totals
 from wavetank.stateful.runner import run_machine_test
-from wavetank.stateful.statistics import pop_totals
 
 pytestmark = pytest.mark.slow
 

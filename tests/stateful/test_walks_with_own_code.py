@@ -8,8 +8,8 @@ from hypothesis.stateful import initialize, invariant, run_state_machine_as_test
 from wavetank import RaftConfig, always
 from wavetank.search import shipped_runs
 from wavetank.stateful import RaftMachine
+from wavetank.stateful.passes.statistics import pop_totals
 from wavetank.stateful.runner import run_machine_test
-from wavetank.stateful.statistics import pop_totals
 
 pytestmark = pytest.mark.slow
 

@@ -21,7 +21,7 @@ from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.meta import KubeObject
 from wavetank.model.apiserver.requests import Response
 from wavetank.programs.processes.launcher import Process
-from wavetank.stateful.kubectl import Kubectl
+from wavetank.stateful.clients.kubectl.kubectl import Kubectl
 
 _WORKLOAD_KINDS = ("Deployment", "StatefulSet", "DaemonSet")
 

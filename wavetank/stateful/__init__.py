@@ -14,25 +14,16 @@ Everything that depends on Hypothesis's state machines belongs here. Begin with 
 lists the phases of a test. Each line imports only from those below it:
 
 - ``any_model.py``, ``hunt_driver.py``: ``machine_for``, and ``wavetank hunt --driver machine``.
-- ``machines.py``, ``base.py``, ``kubectl.py``: what users subclass, with its options and helpers.
-- ``procedures.py``: ``@procedure`` and ``@atomic``.
-- ``etcdctl.py``, ``api_client.py``: operations on etcd, and requests to one API server.
-- ``etcd_client.py``: the client of ``EtcdMachine``, which ``wavetank.etcd`` exports.
-- ``hosts.py``, ``worker_nodes.py``: operations on the hosts of the control plane, and on workers.
-- ``kubectl_*.py``, ``node_operations.py``: how ``kubectl`` resolves names, acts, waits and warns.
-- ``unittest_case.py``: ``Machine.TestCase``, which starts the runner.
-- ``hypothesis_hooks.py``: what an instance does when Hypothesis calls it.
-- ``runner.py``: set-up, stored failures, timelines, random runs, shrinking and the report.
-- ``phases/``: one file for each of those, and their variants without the runner or with real
-  components.
-- ``plain_summary.py``: the summary of a plain test.
-- ``traces/``, ``statistics.py``: the trace of a failure, and the counts of what runs covered.
-- ``pass_summary.py``, ``inside_summary.py``: the summary of a pass, and its lines on rules.
-- ``weak_passes.py``: what a test has declared, and what had no effect in its runs.
+- ``machines.py``, ``base.py``, ``procedures.py``: what users subclass, and ``@procedure``.
+- ``clients/``: what a rule calls, such as ``kubectl``, ``etcdctl`` and ``hosts``.
+- ``unittest_case.py``, ``hypothesis_hooks.py``: where pytest and Hypothesis call a machine.
+- ``runner.py``, ``phases/``, ``workers/``: the search, phase by phase.
+- ``passes/``, ``traces/``: what a pass says, and the trace of a failure.
 - ``execution/``: one run of one instance. Every step goes through ``execution.py``.
 - ``options/``: what a class declares, and the initial states that follow from it.
+- ``claims/``: what must stay true.
 - ``differences/``: the known differences from Kubernetes, and their detectors.
-- ``support/``: helpers for Hypothesis.
+- ``support/``: helpers for Hypothesis, for warnings, and for reading the user's code.
 
 May import: ``core``, ``manifests``, ``search``, ``report`` and ``engine``.
 """
@@ -41,10 +32,21 @@ from importlib import import_module
 from typing import TYPE_CHECKING
 
 from wavetank.manifests.repository import ReadOptions
-from wavetank.stateful.api_client import ApiCall, ApiClient
 from wavetank.stateful.base import ModelMachine
-from wavetank.stateful.kubectl import Kubectl
-from wavetank.stateful.kubectl_requests import RejectedRequestWarning
+from wavetank.stateful.claims.control_plane_claims import (
+    controllers_reconcile,
+    no_acknowledged_write_is_lost,
+    writes_succeed,
+)
+from wavetank.stateful.claims.operation_claims import operations_finish
+from wavetank.stateful.claims.own_invariants import within_seconds
+from wavetank.stateful.claims.request_claims import requests_succeed
+from wavetank.stateful.claims.subjects import for_each
+from wavetank.stateful.clients.api_client import ApiCall, ApiClient
+from wavetank.stateful.clients.kubectl.kubectl import Kubectl
+from wavetank.stateful.clients.kubectl.requests import RejectedRequestWarning
+from wavetank.stateful.clients.node_operations import NodeOperationResult
+from wavetank.stateful.clients.worker_nodes import WorkerAnswer, Workers
 from wavetank.stateful.machines import (
     ClusterMachine,
     ConsensusMachine,
@@ -55,30 +57,19 @@ from wavetank.stateful.machines import (
     RaftMachine,
     RunbookMachine,
 )
-from wavetank.stateful.node_operations import NodeOperationResult
 from wavetank.stateful.options.behaviours import UnusedBehaviourWarning
-from wavetank.stateful.options.control_plane_claims import (
-    controllers_reconcile,
-    no_acknowledged_write_is_lost,
-    writes_succeed,
-)
-from wavetank.stateful.options.operation_claims import operations_finish
-from wavetank.stateful.options.own_invariants import within_seconds
-from wavetank.stateful.options.request_claims import requests_succeed
-from wavetank.stateful.options.subjects import for_each
 from wavetank.stateful.procedures import atomic, procedure
 from wavetank.stateful.support.pass_warnings import WeakPassWarning
-from wavetank.stateful.worker_nodes import WorkerAnswer, Workers
 
 if TYPE_CHECKING:
-    from wavetank.stateful.etcdctl import EtcdAnswer, Etcdctl
-    from wavetank.stateful.hosts import HostAnswer, Hosts
+    from wavetank.stateful.clients.etcdctl import EtcdAnswer, Etcdctl
+    from wavetank.stateful.clients.hosts import HostAnswer, Hosts
 else:
     _SLOW_MODULES = {
-        "EtcdAnswer": "etcdctl",
-        "Etcdctl": "etcdctl",
-        "HostAnswer": "hosts",
-        "Hosts": "hosts",
+        "EtcdAnswer": "clients.etcdctl",
+        "Etcdctl": "clients.etcdctl",
+        "HostAnswer": "clients.hosts",
+        "Hosts": "clients.hosts",
     }
 
     def __getattr__(name: str) -> object:

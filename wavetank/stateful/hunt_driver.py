@@ -11,7 +11,7 @@ from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
 from wavetank.search.hunts.other_drivers import BudgetMeter, ScenarioInterleaver
 from wavetank.stateful.any_model import machine_for, run_machine
-from wavetank.stateful.statistics import reset_totals
+from wavetank.stateful.passes.statistics import reset_totals
 from wavetank.stateful.support.overhead import reduced_gc_frequency, skip_wavetank_constant_scan
 
 

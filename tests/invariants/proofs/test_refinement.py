@@ -28,7 +28,7 @@ from wavetank.model.raft.group.config import REPLICATION_ONLY_CONFIG
 from wavetank.search.hunts.hunt import HuntOptions
 from wavetank.search.hunts.request import HuntRequest
 from wavetank.stateful import KubeMachine, RaftMachine
-from wavetank.stateful.statistics import pop_totals
+from wavetank.stateful.passes.statistics import pop_totals
 
 QUICK = HuntOptions(polishes=False, shrinks=False)
 

@@ -17,7 +17,7 @@ pytest.importorskip("h11", reason="pip install h11")
 from wavetank.programs.kubernetes import machine_test
 from wavetank.programs.kubernetes.releases import KubernetesRelease
 from wavetank.stateful import KubeMachine
-from wavetank.stateful.statistics import NothingTested, pop_totals
+from wavetank.stateful.passes.statistics import NothingTested, pop_totals
 
 pytestmark = pytest.mark.slow
 

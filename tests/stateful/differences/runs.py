@@ -1,7 +1,7 @@
 """Builds the objects of a run, and reads its warnings."""
 
 from tests.stateful.test_node_rules import app
-from wavetank.stateful.weak_passes import note_differences
+from wavetank.stateful.passes.weak_passes import note_differences
 
 
 def workload(kind="Deployment", **spec):

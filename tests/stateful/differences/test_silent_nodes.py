@@ -5,7 +5,7 @@ import pytest
 from tests.stateful.differences.runs import warnings_of, workload
 from wavetank import FrozenMap, KubeConfig
 from wavetank.stateful.execution.run_failures import failure_from
-from wavetank.stateful.weak_passes import note_differences
+from wavetank.stateful.passes.weak_passes import note_differences
 
 pytestmark = [
     pytest.mark.slow,

@@ -11,8 +11,8 @@ from wavetank.core.support.brief import briefly
 from wavetank.manifests.inventory.differences import describe_differences
 from wavetank.model.api.object_codec import decode_object
 from wavetank.stateful import KubeMachine
-from wavetank.stateful.plain_summary import describe_plain_run
-from wavetank.stateful.statistics import count_user_code, totals_of
+from wavetank.stateful.passes.plain_summary import describe_plain_run
+from wavetank.stateful.passes.statistics import count_user_code, totals_of
 
 pytestmark = [
     pytest.mark.slow,

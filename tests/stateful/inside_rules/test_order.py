@@ -17,7 +17,7 @@ from wavetank.search.timelines.inside_rules import LineEvent
 from wavetank.search.timelines.search import TimelineSearch
 from wavetank.stateful import RunbookMachine, WeakPassWarning, procedure, writes_succeed
 from wavetank.stateful.execution.injection_order import Candidates, grouped
-from wavetank.stateful.inside_summary import describe_inside_rules
+from wavetank.stateful.passes.inside_summary import describe_inside_rules
 
 slow = pytest.mark.slow
 NODES = [f"n{number}" for number in range(1, 10)]

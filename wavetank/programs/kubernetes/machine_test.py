@@ -36,6 +36,12 @@ from wavetank.stateful.machines import KubeMachine
 from wavetank.stateful.options.definitions import definitions_of
 from wavetank.stateful.options.machine_setup import with_builtin_invariants
 from wavetank.stateful.options.setup import load_machine_setup
+from wavetank.stateful.passes.statistics import (
+    NothingTested,
+    count_timeline,
+    counting_totals,
+    totals_of,
+)
 from wavetank.stateful.phases.real_components import (
     checker_for_real_programs,
     manifests_digest,
@@ -44,7 +50,6 @@ from wavetank.stateful.phases.real_components import (
     replay_real_trace,
 )
 from wavetank.stateful.phases.timeline_target import MachineTimelineTarget
-from wavetank.stateful.statistics import NothingTested, count_timeline, counting_totals, totals_of
 from wavetank.stateful.support.hypothesis_context import run_in_hypothesis_test
 from wavetank.stateful.traces.machine_traces import (
     attach_trace,

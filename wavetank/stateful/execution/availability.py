@@ -19,7 +19,7 @@ from wavetank.model.cluster.control_plane_health import why_controllers_stall, w
 from wavetank.model.faults import fault_rule_label
 from wavetank.model.interface import Action, Model
 from wavetank.search.assumptions.durations import short_name
-from wavetank.stateful.options.outage_timer import OutageTimer
+from wavetank.stateful.claims.outage_timer import OutageTimer
 
 _OBSTACLES = {"writes": why_writes_fail, "reconciliation": why_controllers_stall}
 

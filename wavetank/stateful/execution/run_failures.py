@@ -9,6 +9,10 @@ from typing import Any
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.invariant import InvariantViolation, Kind
 from wavetank.model.api.field_hints import add_field_hint
+from wavetank.stateful.claims.own_invariants import (
+    SubjectsFailed,
+    invariant_that_raised,
+)
 from wavetank.stateful.differences.controllers import uncollected_orphans
 from wavetank.stateful.differences.history import RunHistory
 from wavetank.stateful.differences.silent_nodes import unnoticed_silences
@@ -18,10 +22,6 @@ from wavetank.stateful.execution.scripts import (
     MachineFailure,
 )
 from wavetank.stateful.execution.unsimulated_use import unsimulated_causes
-from wavetank.stateful.options.own_invariants import (
-    SubjectsFailed,
-    invariant_that_raised,
-)
 from wavetank.stateful.support.pass_warnings import is_plain_test
 
 

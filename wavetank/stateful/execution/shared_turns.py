@@ -19,8 +19,8 @@ from wavetank.model.identity_cache import memoize_last_call
 from wavetank.model.interface import Action
 from wavetank.model.semantic_types import ProcessName
 from wavetank.model.services.proxy import KUBE_PROXY_PREFIX
+from wavetank.stateful.claims.request_claims import has_needs
 from wavetank.stateful.execution.scripts import EntryActionSpan
-from wavetank.stateful.options.request_claims import has_needs
 
 if TYPE_CHECKING:
     from wavetank.invariants.checker import Checker, CheckerState

@@ -28,7 +28,7 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.request_paths import Router
 from wavetank.model.cluster.request_targets import resolve_needs, resolve_target
 from wavetank.search.reduction.reads import WatchedState
-from wavetank.stateful.options.subjects import EXCLUDED, Selection, Subjects
+from wavetank.stateful.claims.subjects import EXCLUDED, Selection, Subjects
 
 
 class DumpGuard:

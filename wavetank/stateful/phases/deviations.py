@@ -23,9 +23,9 @@ from wavetank.invariants.invariant import Invariant, InvariantViolation, Kind, L
 from wavetank.invariants.plurals import format_count
 from wavetank.stateful.execution.scripts import is_test_failure
 from wavetank.stateful.options.definitions import definitions_of
+from wavetank.stateful.passes.statistics import MachineTotals, reset_totals, totals_of
 from wavetank.stateful.phases.context import MachineTest, running
 from wavetank.stateful.phases.stored_uses import replay_trace_widening
-from wavetank.stateful.statistics import MachineTotals, reset_totals, totals_of
 from wavetank.stateful.support.example_database import KeepingDatabase
 from wavetank.stateful.traces.machine_traces import add_section
 

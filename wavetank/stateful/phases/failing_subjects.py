@@ -27,23 +27,23 @@ from wavetank.report.explanation.history import History
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
 from wavetank.search.assumptions.leaders import describe_leaders
 from wavetank.search.timelines.coverage import TimelineCoverage
-from wavetank.stateful.execution.scripts import MachineFailure, RuleInvocation
-from wavetank.stateful.options.assumptions import has_claims_to_vary
-from wavetank.stateful.options.own_invariants import (
+from wavetank.stateful.claims.own_invariants import (
     SubjectFailure,
     SubjectsFailed,
     deadline_key,
     failed_subject,
 )
-from wavetank.stateful.options.subjects import (
+from wavetank.stateful.claims.subjects import (
     Selection,
     format_names,
     selected_pods,
     subjects_of,
 )
+from wavetank.stateful.execution.scripts import MachineFailure, RuleInvocation
+from wavetank.stateful.options.assumptions import has_claims_to_vary
+from wavetank.stateful.passes.statistics import totals_of
 from wavetank.stateful.phases.context import CaseFailure, MachineTest
 from wavetank.stateful.phases.timelines import MachineClient, has_timelines
-from wavetank.stateful.statistics import totals_of
 from wavetank.stateful.traces.machine_traces import add_section
 
 FAILING_SUBJECTS_TITLE = "All failures"

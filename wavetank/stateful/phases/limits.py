@@ -14,9 +14,9 @@ from wavetank.search.assumptions.assumptions import DURATIONS
 from wavetank.search.reduction.reads import OutsideSlice
 from wavetank.stateful.execution.script_replay import new_template_machine
 from wavetank.stateful.options.filters import collect_matches
+from wavetank.stateful.passes.statistics import totals_of
 from wavetank.stateful.phases.context import MachineTest
 from wavetank.stateful.phases.timelines import MachineClient
-from wavetank.stateful.statistics import totals_of
 from wavetank.stateful.support.pass_warnings import causes_of
 
 

@@ -31,9 +31,9 @@ from wavetank.search.reduction.reads import OutsideSlice
 from wavetank.stateful.execution.script_replay import new_template_machine
 from wavetank.stateful.execution.scripts import MachineFailure
 from wavetank.stateful.options.definitions import definitions_of
+from wavetank.stateful.passes.statistics import totals_of
 from wavetank.stateful.phases.context import CaseFailure, MachineTest
 from wavetank.stateful.phases.timelines import MachineClient
-from wavetank.stateful.statistics import totals_of
 from wavetank.stateful.traces.machine_traces import add_section
 
 MAX_TOLERATED_LAG = 60

@@ -30,8 +30,8 @@ from wavetank.stateful.execution.scripts import (
     MachineScript,
     is_test_failure,
 )
+from wavetank.stateful.passes.statistics import count_timeline, restart_counts
 from wavetank.stateful.phases.timeline_target import MachineTimelineTarget
-from wavetank.stateful.statistics import count_timeline, restart_counts
 from wavetank.stateful.support.overhead import reset_hypothesis_targets
 from wavetank.stateful.support.side_effects import SharedState, capture_output
 from wavetank.stateful.workers.reports import PassReport

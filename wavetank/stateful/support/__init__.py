@@ -1,1 +1,1 @@
-"""Helpers for working with Hypothesis. They know nothing about machines."""
+"""Helpers for Hypothesis, for the warnings of a pass, and for reading the user's code."""

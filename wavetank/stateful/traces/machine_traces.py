@@ -47,6 +47,13 @@ from wavetank.manifests.target_cluster import current_target_cluster
 from wavetank.report.explanation.failures import with_cause
 from wavetank.report.terminal import format_explanation
 from wavetank.search.assumptions.assumptions import Assumptions
+from wavetank.stateful.claims.own_invariants import (
+    deadline_key,
+    failed_claim,
+    failed_subject,
+    original_error,
+)
+from wavetank.stateful.claims.request_claims import CLAIM_CODE_NAME
 from wavetank.stateful.execution.budgets import reuse_warm_up
 from wavetank.stateful.execution.script_replay import (
     new_machine_from,
@@ -60,13 +67,6 @@ from wavetank.stateful.execution.scripts import (
 )
 from wavetank.stateful.options.accepted_findings import ACCEPT_TITLE, describe_how_to_accept
 from wavetank.stateful.options.definitions import definitions_of
-from wavetank.stateful.options.own_invariants import (
-    deadline_key,
-    failed_claim,
-    failed_subject,
-    original_error,
-)
-from wavetank.stateful.options.request_claims import CLAIM_CODE_NAME
 from wavetank.stateful.support.user_source import assert_statement_at
 from wavetank.stateful.traces.injections import (
     INSIDE_TITLE,

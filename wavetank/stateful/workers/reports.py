@@ -9,7 +9,7 @@ from attrs import frozen
 
 from wavetank.search.timelines.visits import Visit, VisitResult
 from wavetank.stateful.execution.availability import WorstAvailability
-from wavetank.stateful.statistics import MachineTotals
+from wavetank.stateful.passes.statistics import MachineTotals
 
 
 @frozen

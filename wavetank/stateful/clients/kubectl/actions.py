@@ -26,19 +26,19 @@ from wavetank.model.cluster.users import (
 )
 from wavetank.model.interface import Action
 from wavetank.model.kubelet.kubelet import kubelet_process_name
-from wavetank.stateful.execution.budgets import allow_extra_operation, with_parts_for_edits
-from wavetank.stateful.execution.execution import Execution
-from wavetank.stateful.kubectl_apply import (
+from wavetank.stateful.clients.kubectl.apply import (
     AppliedManifest,
     grant_apply,
     with_webhook_backends,
 )
-from wavetank.stateful.kubectl_requests import perform_operation
-from wavetank.stateful.node_operations import (
+from wavetank.stateful.clients.kubectl.requests import perform_operation
+from wavetank.stateful.clients.node_operations import (
     NodeOperationResult,
     as_registered,
     wait_for_operations,
 )
+from wavetank.stateful.execution.budgets import allow_extra_operation, with_parts_for_edits
+from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.support.user_source import is_result_used, users_frame
 
 

@@ -24,8 +24,8 @@ from wavetank.model.controllers.new_replica_set import (
 )
 from wavetank.model.controllers.revisions import template_from_patch
 from wavetank.model.evolve import evolve
+from wavetank.stateful.clients.node_operations import MAX_STALL_SECONDS, stall_seconds
 from wavetank.stateful.execution.execution import Execution
-from wavetank.stateful.node_operations import MAX_STALL_SECONDS, stall_seconds
 
 STILL_WAITING = "Timeout"
 """The reason of a rollout that has neither finished nor failed."""

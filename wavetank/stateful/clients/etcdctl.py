@@ -34,10 +34,10 @@ from wavetank.model.etcd.requests import Refused
 from wavetank.model.raft.node import NO_MEMBER
 from wavetank.model.semantic_types import MemberId
 from wavetank.search.reduction.reads import ReadWatcher, WatchedState
+from wavetank.stateful.clients.hosts import CONTROL_PLANE_ROLE, ETCD_ROLE, Hosts, next_host_name
+from wavetank.stateful.clients.node_operations import checked_count
 from wavetank.stateful.execution.faults import heal_faults, inject_extra_fault
 from wavetank.stateful.execution.operations import take_extra_operation
-from wavetank.stateful.hosts import CONTROL_PLANE_ROLE, ETCD_ROLE, Hosts, next_host_name
-from wavetank.stateful.node_operations import checked_count
 from wavetank.stateful.support.pass_warnings import note_call
 from wavetank.stateful.support.rule_calls import rule_calls
 from wavetank.stateful.support.uses import Use

@@ -15,9 +15,9 @@ from wavetank.model.api.schema.openapi import validate_against_openapi
 from wavetank.model.apiserver.custom_resources import custom_kind_in, struct_name_of_kind
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.edits import ObjectPatch
+from wavetank.stateful.clients.kubectl.assumptions import namespace_of
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.execution.unsimulated_use import note_write
-from wavetank.stateful.kubectl_assumptions import namespace_of
 from wavetank.stateful.options.named_parts import names_in_code
 from wavetank.stateful.support.pass_warnings import note_gap
 

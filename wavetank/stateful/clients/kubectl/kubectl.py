@@ -56,9 +56,8 @@ from wavetank.report.explanation.autoscalers import autoscaler_of
 from wavetank.report.kubectl.event_log import events_of_run
 from wavetank.report.kubectl.tables import format_events, format_pods
 from wavetank.search.reduction.dependencies import OPTIONAL_KINDS
-from wavetank.stateful.claim_protection import protect_claim_in_use, release_if_unused
-from wavetank.stateful.execution.faults import note_disturbed_node
-from wavetank.stateful.kubectl_actions import (
+from wavetank.stateful.claims.operation_claims import may_fail_to_evict
+from wavetank.stateful.clients.kubectl.actions import (
     apply_manifest,
     delete_object,
     join_node,
@@ -66,37 +65,43 @@ from wavetank.stateful.kubectl_actions import (
     perform,
     run_node_operation,
 )
-from wavetank.stateful.kubectl_apply import (
+from wavetank.stateful.clients.kubectl.apply import (
     as_sent,
     load_applied_manifests,
 )
-from wavetank.stateful.kubectl_assumptions import warn_of_assumptions
-from wavetank.stateful.kubectl_gaps import (
+from wavetank.stateful.clients.kubectl.assumptions import warn_of_assumptions
+from wavetank.stateful.clients.kubectl.claim_protection import (
+    protect_claim_in_use,
+    release_if_unused,
+)
+from wavetank.stateful.clients.kubectl.gaps import (
     describe_dropped_fields,
     note_unmodelled,
     table_namespace,
 )
-from wavetank.stateful.kubectl_initial import redact_secret
-from wavetank.stateful.kubectl_names import (
+from wavetank.stateful.clients.kubectl.initial import redact_secret
+from wavetank.stateful.clients.kubectl.names import (
     note_names,
     resolve_node,
     resolve_object,
     resolve_workload,
 )
-from wavetank.stateful.kubectl_requests import (
+from wavetank.stateful.clients.kubectl.requests import (
     TIMED_OUT,
     fail_call,
     reach_server,
     reach_server_for_table,
 )
-from wavetank.stateful.kubectl_requests import RejectedRequestWarning as RejectedRequestWarning
-from wavetank.stateful.kubectl_rollouts import (
+from wavetank.stateful.clients.kubectl.requests import (
+    RejectedRequestWarning as RejectedRequestWarning,
+)
+from wavetank.stateful.clients.kubectl.rollouts import (
     is_observed,
     paused_error,
     undo_patch,
     wait_for_rollout,
 )
-from wavetank.stateful.node_operations import (
+from wavetank.stateful.clients.node_operations import (
     NodeOperationResult,
     allocatable_changes,
     checked_count,
@@ -104,7 +109,7 @@ from wavetank.stateful.node_operations import (
     checked_timeout,
     label_changes,
 )
-from wavetank.stateful.options.operation_claims import may_fail_to_evict
+from wavetank.stateful.execution.faults import note_disturbed_node
 from wavetank.stateful.support.pass_warnings import note_call, warn_if_test_passes
 from wavetank.stateful.support.replaced_hosts import warn_of_replaced_hosts
 from wavetank.stateful.support.rule_calls import (

@@ -25,8 +25,8 @@ from wavetank.model.cluster.node_copies import ZONE_LABELS
 from wavetank.model.cluster.node_operation import NodeOperation
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.scheduler.spread import HOSTNAME_LABEL
+from wavetank.stateful.claims.operation_claims import describe_blockers, pods_to_drain
 from wavetank.stateful.execution.execution import Execution
-from wavetank.stateful.options.operation_claims import describe_blockers, pods_to_drain
 
 MAX_STALL_SECONDS = 1800
 """Seconds without progress after which an operation that has no timeout counts as blocked.

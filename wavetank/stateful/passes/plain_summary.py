@@ -11,18 +11,18 @@ from wavetank.invariants.plurals import format_count
 from wavetank.manifests.inventory.assumed_storage import describe_assumed_storage
 from wavetank.manifests.inventory.placeholders import assumed_to_exist
 from wavetank.search.assumptions.assumptions import LUCKIEST
+from wavetank.stateful.claims.subjects import format_names
 from wavetank.stateful.options.accepted_findings import describe_accepted
 from wavetank.stateful.options.placement_questions import (
     describe_questions,
 )
-from wavetank.stateful.options.subjects import format_names
-from wavetank.stateful.pass_summary import (
+from wavetank.stateful.passes.pass_summary import (
     describe_ended_checks,
     describe_ignored,
     describe_verdict,
     summarize,
 )
-from wavetank.stateful.statistics import acceptances_of, count_disturbances, totals_of
+from wavetank.stateful.passes.statistics import acceptances_of, count_disturbances, totals_of
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine

@@ -1,0 +1,1 @@
+"""What must stay true: one-line claims, invariants with deadlines, and their subjects."""

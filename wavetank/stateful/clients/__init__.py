@@ -1,0 +1,1 @@
+"""What a rule or a plain test calls: ``kubectl``, ``etcdctl``, ``hosts`` and the rest."""

@@ -1,0 +1,1 @@
+"""``kubectl``: how a call resolves names, acts, waits and warns."""

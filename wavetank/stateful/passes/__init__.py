@@ -1,0 +1,1 @@
+"""What a passing test says: its counts, its summary and its warnings."""
