@@ -70,3 +70,29 @@ def test_traces_of_both_formats_survive_the_renaming_of_an_extension(wavetank, t
         before = json.loads(wavetank("replay", str(path), "--json", "--with", str(original)).stdout)
         assert (outcome["outcome"], outcome["drifted"]) == ("same", before["drifted"])
     assert outcome["drifted"] is None
+
+
+FORMER_ATTRIBUTES = """
+import sys, warnings
+import wavetank.stateful
+from wavetank.core.support.deprecation import aliases
+
+warnings.simplefilter("ignore", DeprecationWarning)
+moved = [old for old in aliases() if old.startswith("wavetank.stateful.") and ":" not in old]
+for old in moved:
+    module = wavetank
+    for name in old.split(".")[1:]:
+        module = getattr(module, name)
+    assert module.__doc__ == sys.modules[aliases()[old]].__doc__, old
+assert wavetank.stateful.kubectl.Kubectl is wavetank.stateful.Kubectl
+print(*moved)
+"""
+
+
+@pytest.mark.slow
+def test_a_moved_module_of_stateful_is_still_an_attribute_of_its_package():
+    done = subprocess.run([sys.executable, "-c", FORMER_ATTRIBUTES], capture_output=True, text=True)
+    assert done.returncode == 0, done.stderr
+    assert {"wavetank.stateful.budgets", "wavetank.stateful.options.claims"} < {
+        *done.stdout.split()
+    }
