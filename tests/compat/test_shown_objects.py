@@ -6,8 +6,8 @@ from copy import copy, deepcopy
 import pytest
 
 from tests.compat.test_former_internals import former, load_former_pickle
+from tests.stateful.passes.test_unsimulated_use import assert_warns
 from tests.stateful.test_complete_cluster import SERVICE, STORAGE, manifest, workload, write
-from tests.stateful.test_unsimulated_use import assert_warns
 from wavetank import Behaviour, Condition, LabelSelector, encode_object, evolve, key_of
 from wavetank.model.api.batch import JobSpec
 from wavetank.model.cluster.config import batch_job

@@ -6,8 +6,8 @@ import pytest
 from attrs import evolve
 
 from tests.stateful.apps import brief_counterexample, counterexample, deployment, run_test
+from tests.stateful.phases.test_margins import SERVICE, pre_stop, sections
 from tests.stateful.test_assumptions import PROBE, cron_job, one_pod, released, web
-from tests.stateful.test_margins import SERVICE, pre_stop, sections
 from wavetank import Behaviour, KubeConfig, load_manifest_model
 from wavetank.core.support.errors import BadInput
 from wavetank.search.assumptions.assumptions import Assumptions

@@ -5,7 +5,7 @@ import yaml
 from hypothesis import settings
 from hypothesis.stateful import invariant, run_state_machine_as_test
 
-from tests.stateful.test_running_start import node, obj, pod, workload
+from tests.stateful.options.test_running_start import node, obj, pod, workload
 from wavetank.stateful import KubeMachine, requests_succeed
 
 

@@ -13,7 +13,7 @@ from tests.stateful.apps import (
     run_test,
     with_resources,
 )
-from tests.stateful.test_node_operations import AGENT, node_names
+from tests.stateful.clients.test_node_operations import AGENT, node_names
 from wavetank import NodePool, read_trace, save_trace
 from wavetank.core.support.errors import BadInput
 from wavetank.stateful import FullMachine, KubeMachine, requests_succeed

@@ -8,7 +8,7 @@ import pytest
 from hypothesis import settings
 from hypothesis.stateful import run_state_machine_as_test
 
-from tests.stateful.test_kubectl_requests import service
+from tests.stateful.clients.kubectl.test_kubectl_requests import service
 from tests.stateful.traffic_apps import write
 from tests.support.paths import ROOT
 from wavetank import (

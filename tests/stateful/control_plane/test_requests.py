@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from tests.stateful.control_plane.observe import WRITE_TIMEOUT, holder, scales, seconds_until
-from tests.stateful.test_no_effect import run_module
+from tests.stateful.passes.test_no_effect import run_module
 from wavetank import ControlPlaneConfig, KubeConfig
 from wavetank.stateful import FullMachine, KubeMachine
 

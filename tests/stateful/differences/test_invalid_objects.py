@@ -3,8 +3,8 @@
 import pytest
 
 from tests.checks import small_inputs as small
+from tests.stateful.clients.kubectl.test_kubectl_requests import policy, webhook_in
 from tests.stateful.differences.runs import warnings_of
-from tests.stateful.test_kubectl_requests import policy, webhook_in
 from wavetank.stateful.passes.weak_passes import note_differences
 
 pytestmark = [

@@ -7,7 +7,7 @@ import yaml
 from hypothesis.stateful import rule
 
 from tests.report.explanation.scenarios import PROBE, budget, node, resource, template, workload
-from tests.stateful.test_fixes import applied_fix, fix_of
+from tests.stateful.phases.test_fixes import applied_fix, fix_of
 from wavetank import Behaviour
 from wavetank.stateful import KubeMachine
 
