@@ -146,6 +146,25 @@ def test_a_bug_of_one_nodes_proxy_fails_at_the_same_step(start, shared, monkeypa
     assert cluster._wavetank.run.actions[-1].process == "kube-proxy-n9"
 
 
+def test_a_failure_is_found_after_a_single_shared_turn(start, shared, monkeypatch):
+    for_node = proxy._SharedRules.for_node
+    last = f"n{NODES}"
+
+    def without_rules_on_last_node(rules, node):
+        written = for_node(rules, node)
+        return SetForwardingRules(written.service) if node.metadata.name == last else written
+
+    cluster = start()
+    cluster.claim(requests_succeed("*"))
+    assert cluster.inject("crash_process", f"kube-proxy-n{NODES - 2}")
+    monkeypatch.setattr(proxy._SharedRules, "for_node", without_rules_on_last_node)
+    assert cluster.kubectl.scale("web", 3)
+    with pytest.raises(AssertionError, match="no rules"):
+        cluster.run_for(20)
+    assert shared["kube-proxy"]
+    assert cluster._wavetank.run.actions[-1].process == f"kube-proxy-{last}"
+
+
 def test_a_bug_of_kube_proxy_breaks_its_invariant(start):
     local = service("local")
     local[1]["spec"]["internalTrafficPolicy"] = "Local"

@@ -101,6 +101,7 @@ class SharedTurns:
             run.set_outcome(())
             execution.running = running
             execution.own_invariants.false_since = deadlines
+            execution.check_new_step()  # a claim with a pattern looks only at what has changed
             return False
         execution.events.note_steps_without_events(start, len(actions))
         if not execution.is_in_user_call and execution.first_action is not None:
