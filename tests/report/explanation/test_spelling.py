@@ -135,3 +135,16 @@ def test_extracting_one_of_two_queries_keeps_the_subject(start_two):
     expected = cause_of(cluster, f"assert {web} + {db}")
     assert "Deployment db" in expected[0]
     assert cause_of(cluster, f"pods = {db}\nassert {web} + pods") == expected
+
+
+def test_a_check_may_call_a_lambda_of_a_decorator():
+    source = (
+        "@pytest.mark.parametrize('is_up', [lambda state: state.ready_pods])\n"
+        "def check(is_up):\n"
+        "    assert is_up(SimpleNamespace(ready_pods=()))\n"
+    )
+    check = load(source, pytest=pytest, SimpleNamespace=SimpleNamespace)["check"]
+    with recording_reads("check") as reads, pytest.raises(AssertionError) as failure:
+        check(check.pytestmark[0].args[1][0])
+    reads.note_failure(failure.tb)
+    assert "ready_pods" in reads.inputs().fields

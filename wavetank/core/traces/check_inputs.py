@@ -83,7 +83,7 @@ class CheckInputs:
         if (node, self._is_argument) in self._visited or isinstance(node, ast.JoinedStr):
             return
         self._visited.add((node, self._is_argument))
-        if isinstance(node, ast.expr):
+        if isinstance(node, ast.expr) and node.lineno in scope.tree.statements:  # not a decorator
             self.statements.add(scope.tree.statements[node.lineno])
         if isinstance(node, ast.FunctionDef):
             for result in scope.tree.nodes_in(node, ast.Return | ast.Yield | ast.YieldFrom):

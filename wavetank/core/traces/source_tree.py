@@ -50,7 +50,8 @@ class SourceTree:
 
     def definition_of(self, code: CodeType) -> Any:
         """Return the function or lambda that has this code, or None."""
-        for node in (each for each in self.nodes if isinstance(each, _FUNCTIONS)):
+        kind = ast.Lambda if code.co_name == "<lambda>" else ast.FunctionDef
+        for node in (each for each in self.nodes if isinstance(each, kind)):
             first = next(iter(getattr(node, "decorator_list", ())), node)
             if first.lineno == code.co_firstlineno:
                 return node
