@@ -32,7 +32,7 @@ LISTED = (
         "Shortens the grace period of a terminating pod",
         "Kills the containers sooner",
         "May let them run for the first grace period",
-        "kubernetes/kubernetes#83916",
+        "kubernetes/kubernetes#113717",
     ),
     Difference(
         "relabelled-revision",
@@ -176,7 +176,7 @@ EARLY = (
         "selects namespaces by label",
         "Retries the pending pod at once",
         "Retries it after up to 330 s in 1.34",
-        "kubernetes/kubernetes#135325",
+        "kubernetes/kubernetes#135325 and #139161",
     ),
     Difference(
         "request-rate-limit",

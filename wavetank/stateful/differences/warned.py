@@ -41,7 +41,7 @@ WARNED = (
         "with `KubeConfig.feature_gates` or `--feature-gates`. With the gate enabled, a "
         "StatefulSet with `podManagementPolicy: Parallel` can keep a broken pod forever "
         "(anomaly C11).",
-        "pkg/apis/apps/v1/defaults.go",
+        "pkg/registry/apps/statefulset/strategy.go",
         controllers.rollouts_with_assumed_gate,
     ),
     Difference(
