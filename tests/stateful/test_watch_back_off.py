@@ -6,6 +6,8 @@ import pytest
 
 from tests.conformance_list.objects import node, workload
 from wavetank.core.traces.objects_read import recording_reads
+from wavetank.model.canonical import canonicalize
+from wavetank.model.evolve import evolve
 from wavetank.report.explanation.failures import explain_failure
 
 pytestmark = pytest.mark.slow
@@ -31,6 +33,14 @@ def scaled_after(tank_simulation, tmp_path):
 
 def has_two_pods(state):
     return len(state.ready_pods("web")) == 2
+
+
+def cause_of(cluster, check):
+    with recording_reads("check") as reads, pytest.raises(AssertionError) as failure:
+        check()
+    reads.note_failure(failure.tb)
+    found = explain_failure(cluster.current_run, reads)
+    return found.lines() if found else ()
 
 
 @pytest.mark.parametrize(
@@ -64,8 +74,33 @@ def test_a_missed_deadline_names_the_back_off(scaled_after, fault, wait):
         else:
             assert cluster.run_until(has_two_pods, within=10)
 
-    with recording_reads("check") as reads, pytest.raises(AssertionError) as failure:
-        check()
-    reads.note_failure(failure.tb)
-    lines = explain_failure(cluster.current_run, reads).lines()
+    lines = cause_of(cluster, check)
     assert any("are in back-off after" in each and fault[1] in each for each in lines), lines
+
+
+def test_a_short_back_off_does_not_explain_a_long_wait(scaled_after):
+    cluster = scaled_after(OUTAGE, 5)
+
+    def check():
+        assert cluster.run_until(lambda state: state.clock < 0, within=60)
+
+    assert "back-off" not in " ".join(cause_of(cluster, check))
+
+
+def test_a_back_off_does_not_explain_a_wait_that_ended_before_it(scaled_after):
+    cluster = scaled_after(OUTAGE, 0)
+
+    def check():
+        has_happened = cluster.run_until(lambda state: state.clock < 0, within=20)
+        cluster.inject(*OUTAGE)
+        cluster.run_for(5)
+        cluster.heal()
+        cluster.run_for(15)
+        assert has_happened
+
+    assert "back-off" not in " ".join(cause_of(cluster, check))
+
+
+def test_exploration_tells_states_apart_by_their_back_off(scaled_after):
+    waiting = scaled_after(OUTAGE, 5).state.processes["scheduler"]
+    assert canonicalize(waiting, {}) != canonicalize(evolve(waiting, watch_back_off=None), {})

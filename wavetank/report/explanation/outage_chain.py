@@ -24,6 +24,7 @@ from wavetank.core.traces.objects_read import (
     Reads,
 )
 from wavetank.core.traces.outage_section import OutagePart, format_outage
+from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.statements import Overdue, facts_of
 from wavetank.manifests.inventory.workloads import kind_and_key_of
 from wavetank.model.api.pod import Pod
@@ -210,14 +211,16 @@ def find_outage_chain(history: History, reads: Reads, evidence: Sequence[str]) -
     return OutageChain()
 
 
-def seconds_waited(reads: Reads, evidence: Sequence[str]) -> int:
-    """Return for how long a check has waited in vain; 0 if it has no deadline."""
+def find_failed_wait(reads: Reads, evidence: Sequence[str], now: int) -> tuple[int, int]:
+    """Return for how long a check has waited in vain, or 0 without a deadline, and until when."""
     asserted, earlier = reads.behind_last_statement()
     queries = [each.latest for each in reversed(asserted or earlier)]
-    if seconds := _outage_seconds(queries, evidence):
-        return seconds
-    is_wait = any(each.name == FAILED_WAIT for each in queries)
-    return ROUND_SECONDS if is_wait else 0  # the last round of ``converge``
+    seconds = _outage_seconds(queries, evidence)
+    wait = next((each for each in queries if each.name == FAILED_WAIT), None)
+    if wait is None:
+        return seconds, now
+    # Of ``converge``, only the last round counts.
+    return seconds or ROUND_SECONDS, control_plane_of(wait.state).clock
 
 
 def _outage_seconds(queries: Sequence[Query], evidence: Sequence[str]) -> int:

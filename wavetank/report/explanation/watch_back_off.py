@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 from attrs import evolve
 
 from wavetank.model.cluster.control_plane_health import watch_back_off_obstacle
@@ -15,31 +17,41 @@ from wavetank.report.explanation.outages import awaits_control_plane
 
 
 def with_watch_back_off(
-    history: History, found: Explanation | None, seconds: int
+    history: History, found: Explanation | None, seconds: int, end: int
 ) -> Explanation | None:
-    """Name the latest back-off within the last ``seconds``, in which a check has waited in vain.
+    """Name the latest back-off in the ``seconds`` before ``end``, when a check waited in vain.
 
     It is the main cause if it lasts, and the workloads have no problem of their own. For a check
-    without a deadline, it is mentioned only in that case.
+    without a deadline, it is mentioned only in that case. One that is over is the only cause only
+    if it has taken most of the wait.
     """
-    causes = _explain_latest_back_off(history, history.plane.clock - seconds)
-    if not causes:
+    periods = list(_periods_in_back_off(history, end - seconds, end))
+    is_pending = end == history.plane.clock and any(processes_in_watch_back_off(history.plane))
+    if not is_pending and not periods:
         return found
+    causes = _explain_back_off(history if is_pending else periods[-1][0], history)
     if found is None or found.circumstances:
-        return Explanation("the cluster has not yet recovered", causes)
-    is_pending = any(processes_in_watch_back_off(history.plane))
+        if is_pending or 2 * sum(length for _, length in periods) > seconds:
+            return Explanation("the cluster has not yet recovered", causes)
+        return found
     is_main = is_pending and all(awaits_control_plane(history.plane, e) for e in found.causes)
     if is_main and seconds:
         return evolve(found, causes=(*causes, *found.causes))
     return evolve(found, past=(*found.past, *causes)) if is_main or seconds else found
 
 
-def _explain_latest_back_off(history: History, since: int) -> tuple[Cause, ...]:
-    earlier = [then for then, seconds in history.periods() if then.plane.clock + seconds > since]
-    for then in (history, *reversed(earlier)):
-        names = list(processes_in_watch_back_off(then.plane))
-        if names and (obstacle := watch_back_off_obstacle(then.plane, names[0])):
-            components = by_importance([component_name_of(each) for each in names])
-            causes = explain_by_sentence(then, evolve(obstacle, components=components))
-            return tuple(dated(causes, then, history))
-    return ()
+def _periods_in_back_off(history: History, start: int, end: int) -> Iterator[tuple[History, int]]:
+    """Yield each passing of time in a back-off, with its seconds between ``start`` and ``end``."""
+    for then, seconds in history.periods():
+        overlap = min(then.plane.clock + seconds, end) - max(then.plane.clock, start)
+        if overlap > 0 and any(processes_in_watch_back_off(then.plane)):
+            yield then, overlap
+
+
+def _explain_back_off(then: History, history: History) -> tuple[Cause, ...]:
+    names = list(processes_in_watch_back_off(then.plane))
+    obstacle = watch_back_off_obstacle(then.plane, names[0])
+    assert obstacle is not None
+    components = by_importance([component_name_of(each) for each in names])
+    causes = explain_by_sentence(then, evolve(obstacle, components=components))
+    return tuple(dated(causes, then, history))
