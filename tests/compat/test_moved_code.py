@@ -7,6 +7,7 @@ import sys
 
 import pytest
 
+import wavetank.stateful
 from tests.compat.fixtures import SECOND
 from tests.support.paths import ROOT
 from wavetank import read_trace, replay
@@ -96,3 +97,10 @@ def test_a_moved_module_of_stateful_is_still_an_attribute_of_its_package():
     assert {"wavetank.stateful.budgets", "wavetank.stateful.options.claims"} < {
         *done.stdout.split()
     }
+
+
+def test_a_moved_module_of_stateful_warns_at_the_line_that_uses_it(monkeypatch):
+    monkeypatch.delitem(vars(wavetank.stateful), "model_differences", raising=False)
+    with pytest.warns(DeprecationWarning, match="use wavetank.stateful.differences") as caught:
+        assert wavetank.stateful.model_differences.uncollected_orphans
+    assert [each.filename for each in caught] == [__file__]

@@ -31,7 +31,7 @@ May import: ``core``, ``manifests``, ``search``, ``report`` and ``engine``.
 from importlib import import_module
 from typing import TYPE_CHECKING
 
-from wavetank.core.support.deprecation import aliases
+from wavetank.core.support.deprecation import aliases, warn_deprecated
 from wavetank.manifests.repository import ReadOptions
 from wavetank.stateful.base import ModelMachine
 from wavetank.stateful.claims.control_plane_claims import (
@@ -74,11 +74,12 @@ else:
     }
 
     def __getattr__(name: str) -> object:
-        if not name.startswith("_") and f"{__name__}.{name}" in aliases():  # a moved module
-            return import_module(f"{__name__}.{name}")
-        if name not in _SLOW_MODULES:  # they import Raft, which is slow
-            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-        return getattr(import_module(f"{__name__}.{_SLOW_MODULES[name]}"), name)
+        if name in _SLOW_MODULES:  # they import Raft, which is slow
+            return getattr(import_module(f"{__name__}.{_SLOW_MODULES[name]}"), name)
+        if not name.startswith("_") and (moved_to := aliases().get(f"{__name__}.{name}")):
+            warn_deprecated(f"{__name__}.{name}", moved_to)
+            return import_module(moved_to)
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
 
 
 __all__ = [
