@@ -29,7 +29,10 @@ from wavetank.model.cluster.config import KubeConfig, example_node
 from wavetank.model.cluster.users import Drain, RollOut
 from wavetank.model.scheduler.config import ProfileConfig, SchedulerConfig
 from wavetank.programs.kubernetes.scheduler_file import scheduler_config_json
-from wavetank.search.assumptions.placement import worst_placements
+from wavetank.search.assumptions.found_placements import FoundPlacements
+from wavetank.search.assumptions.layouts import NODE, Domain
+from wavetank.search.assumptions.placement import WorstPlacements, worst_placements
+from wavetank.search.assumptions.placement_trials import Candidate
 
 HOST, ZONE = "kubernetes.io/hostname", "topology.kubernetes.io/zone"
 
@@ -393,3 +396,12 @@ def test_an_undecided_question_is_a_gap(cluster, monkeypatch):
     monkeypatch.setattr(f"{module}.decide_feasibility", lambda *_, **__: Undecided("no work left"))
     monkeypatch.setattr(f"{module}.first_fit", lambda problem: None)
     assert worst_placements(KUBE, config).gaps == ("the solver reached its work limit",)
+
+
+def test_the_second_placement_of_a_kind_is_numbered_under_its_former_label_too():
+    found = FoundPlacements([Domain(NODE, "n1", ("n1",))], {}, frozenset())
+    for config in ("first", "second"):
+        found.add(Candidate(config, {}), "preferred in zone a", former_label="packed in zone a")
+    worst = WorstPlacements(tuple(each.placement for each in found.accepted))
+    assert worst.named("packed in zone a").config == "first"
+    assert worst.named("packed in zone a (2)").config == "second"

@@ -95,9 +95,11 @@ class FoundPlacements:
         former_label: str = "",
     ) -> None:
         """Accept a candidate. The label of the second with one description ends in ``(2)``."""
-        label = description
-        if repeats := sum(each.description == description for each in self.accepted):
-            label += f" ({repeats + 1})"
+        repeats = sum(each.description == description for each in self.accepted)
+        number = f" ({repeats + 1})" if repeats else ""
+        label = description + number
+        if former_label:
+            former_label += number
         targets = tuple(dict.fromkeys(targets))
         placement = Placement(
             candidate.config, label, targets, self._given_pods, history, former_label
