@@ -9,17 +9,11 @@ from attrs import define, field
 from wavetank.core.support.brief import joined, with_brief
 from wavetank.invariants.plurals import format_count
 from wavetank.search.assumptions.corners import Peer
-from wavetank.search.timelines.inside_rules import (
-    InjectionCounts,
-    kind_of,
-)
+from wavetank.search.timelines.inside_rules import InjectionCounts, kind_of
 from wavetank.search.timelines.peers import among_several
 from wavetank.search.timelines.tasks import Task
 from wavetank.search.timelines.timeline import Disturbance, RuleChoice, Timeline
-from wavetank.search.timelines.visits import (
-    SearchStage,
-    VisitResult,
-)
+from wavetank.search.timelines.visits import SearchStage, VisitResult
 
 SINGLES_NOUN = with_brief("single disturbances", "single faults or operations")
 

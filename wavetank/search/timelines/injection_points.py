@@ -30,9 +30,7 @@ from wavetank.search.timelines.disturbances import request_fault_rules
 from wavetank.search.timelines.job_runs import JobRunPoints
 from wavetank.search.timelines.leader_targets import current_leaders
 from wavetank.search.timelines.target import TimelineTarget
-from wavetank.search.timelines.timeline import (
-    SchedulePoint,
-)
+from wavetank.search.timelines.timeline import SchedulePoint
 
 MAX_FAULTS_PER_REQUEST_SITE = 2
 """Number of a timeline's requests of one kind by one component before which a fault is placed."""

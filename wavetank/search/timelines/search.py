@@ -29,10 +29,7 @@ from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
 from wavetank.search.timelines.coverage import STAGE_TITLES, TimelineCoverage
 from wavetank.search.timelines.explored import ExploredStates
 from wavetank.search.timelines.injection_points import InjectionPriority
-from wavetank.search.timelines.inside_rules import (
-    CallPlaces,
-    Tier,
-)
+from wavetank.search.timelines.inside_rules import CallPlaces, Tier
 from wavetank.search.timelines.target import TimelineTarget, Unfinished
 from wavetank.search.timelines.tasks import Task, TaskQueue
 from wavetank.search.timelines.timeline import RuleChoice, Timeline

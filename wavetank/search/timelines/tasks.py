@@ -12,16 +12,9 @@ from typing import NamedTuple, TypeAlias
 from attrs import define, field
 
 from wavetank.search.timelines.injection_points import InjectionPriority
-from wavetank.search.timelines.inside_rules import (
-    InjectionGroup,
-    Tier,
-)
+from wavetank.search.timelines.inside_rules import InjectionGroup, Tier
 from wavetank.search.timelines.timeline import Disturbance, RuleChoice, Timeline
-from wavetank.search.timelines.visits import (
-    SearchStage,
-    Slot,
-    Visit,
-)
+from wavetank.search.timelines.visits import SearchStage, Slot, Visit
 
 KEY_INJECTIONS = SearchStage.INSIDE - 0.5
 """The position among the stages of the injections that cover each line and each role."""
