@@ -1,13 +1,15 @@
 """The corners of the ranges in which containers differ: each duration of each is at one end.
 
+For example, a start-up and a shutdown of two containers make four variables, and so 16 corners.
 Routing is slow in all of them, and so are the kubelet's own steps if any container starts slowly.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
-from itertools import product
-from typing import NamedTuple
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import compress, product
+from typing import NamedTuple, TypeVar
 
 from wavetank.core.support.round_robin import interleave
 from wavetank.model.frozen_map import FrozenMap
@@ -26,6 +28,8 @@ from wavetank.search.assumptions.durations import (
     SHUTDOWN,
     STARTUP,
 )
+
+T = TypeVar("T")
 
 MAX_CORNERS = 16
 """Most corners that are all tried. Beyond that, one container at a time differs from the others."""
@@ -52,9 +56,19 @@ class Peer(NamedTuple):
     name: str
 
 
-def _varying(space: AssumptionSpace) -> list[tuple[str, str]]:
-    """Return the name and the container of each duration that has two ends."""
-    return [(name, key) for key, name, _ in space.variables() if name in _OF_CONTAINERS]
+class _Variable(NamedTuple):
+    """A ``duration`` with two ends, such as the start-up, of the ``container`` with this key."""
+
+    duration: str
+    container: str
+
+    def __str__(self) -> str:
+        """Return its key in ``Assumptions.chosen``."""
+        return f"{self.duration} {self.container}"
+
+
+def _variables(space: AssumptionSpace) -> list[_Variable]:
+    return [_Variable(name, key) for key, name, _ in space.variables() if name in _OF_CONTAINERS]
 
 
 def names_in_corners(space: AssumptionSpace) -> list[str]:
@@ -62,35 +76,40 @@ def names_in_corners(space: AssumptionSpace) -> list[str]:
 
     If there are none, only the boot of a host can have two ends.
     """
-    names = list(dict.fromkeys(name for name, _ in _varying(space)))
-    return names or [name for name in space.varying() if name == BOOT]
+    if variables := _variables(space):
+        return list(dict.fromkeys(each.duration for each in variables))
+    return [BOOT] if BOOT in space.varying() else []
 
 
 def corner_of(space: AssumptionSpace, assumptions: Assumptions) -> tuple[int, ...]:
     """Return the values of :func:`names_in_corners`, which alone distinguish two corners."""
     names = names_in_corners(space)
-    variables = (each for each in space.variables() if each[1] in names)
-    return tuple(space.seconds(assumptions, *each) for each in variables)
+    return tuple(
+        space.seconds(assumptions, key, name, possible)
+        for key, name, possible in space.variables()
+        if name in names
+    )
 
 
 def has_few_corners(space: AssumptionSpace) -> bool:
-    """Return whether the alternatives and :func:`further_corners` are all the corners."""
-    return 1 << len(_varying(space)) <= MAX_CORNERS
+    """Return whether the space's timings and :func:`further_corners` are all the corners."""
+    return 1 << len(_variables(space)) <= MAX_CORNERS
 
 
 def further_corners(space: AssumptionSpace) -> list[Assumptions]:
-    """Return the corners that the space's alternatives lack, those most likely to fail first."""
-    varying, alternatives = _varying(space), space.timings()
-    known = {frozenset(e for e in varying if e[0] in each.longest) for each in alternatives}
-    slow_sets = (each for each in _slow_sets(varying, has_few_corners(space)) if each not in known)
-    corners = [_corner(space, varying, each) for each in dict.fromkeys(slow_sets)]
-    if alternatives and PROBE_PHASE in (slow := alternatives[0].longest) and space.may_restart():
+    """Return the corners that the space's timings lack, those most likely to fail first."""
+    variables = _variables(space)
+    timings = space.timings()
+    known = {_with_durations(variables, each.longest) for each in timings}
+    slow_sets = dict.fromkeys(_slow_sets(variables, wants_all=has_few_corners(space)))
+    corners = [_corner(space, variables, slow) for slow in slow_sets if slow not in known]
+    if timings and PROBE_PHASE in timings[0].longest and space.may_restart():
         # A late probe delays readiness, but an early one is the first to restart a container.
-        corners.append(Assumptions(tuple(name for name in slow if name != PROBE_PHASE)))
-    if varying and BOOT in space.varying():
+        corners.append(_longest_except(timings[0].longest, PROBE_PHASE))
+    if variables and BOOT in space.varying():
         # A procedure may rely on a boot to outlast a container's start, or the reverse.
-        corners.append(Assumptions(tuple(name for name in space.varying() if name != BOOT)))
-        corners.append(Assumptions((BOOT,)))
+        corners.append(_longest_except(space.varying(), BOOT))
+        corners.append(Assumptions(longest=(BOOT,)))
     return [each for each in corners if each != LUCKIEST]
 
 
@@ -108,51 +127,66 @@ def unequal_corners(
 
 def inner_points(space: AssumptionSpace) -> list[Assumptions]:
     """Return a few points between the corners, at which all containers are equally far."""
-    ranges = {f"{n} {key}": each for key, n, each in space.variables() if n in _OF_CONTAINERS}
     routing = tuple(name for name in space.varying() if name in CLUSTER_DURATIONS)
-    points = (
-        {name: each.least + round(part * (each.most - each.least)) for name, each in ranges.items()}
-        for part in INNER_POINTS
-    )
-    return [*dict.fromkeys(Assumptions(routing, chosen=FrozenMap(each)) for each in points if each)]
+    points = []
+    for share in INNER_POINTS:
+        chosen = {
+            str(_Variable(name, key)): each.least + round(share * (each.most - each.least))
+            for key, name, each in space.variables()
+            if name in _OF_CONTAINERS
+        }
+        if chosen:
+            points.append(Assumptions(longest=routing, chosen=FrozenMap(chosen)))
+    return list(dict.fromkeys(points))  # in a narrow range, two shares give the same seconds
 
 
-def _slow_sets(
-    varying: list[tuple[str, str]], are_few: bool
-) -> Iterator[frozenset[tuple[str, str]]]:
-    """Yield the durations that are at their upper end in each corner."""
-    names = [name for name in _OF_CONTAINERS if any(name == each[0] for each in varying)]
-    uniform = [
-        {n for n, is_slow in zip(names, ends, strict=True) if is_slow} for ends in _ends(names)
-    ]
-    yield from (frozenset(each for each in varying if each[0] in slow) for slow in uniform)
-    # Each container is in one corner, and all others are in the opposite one.
-    for slow in sorted(uniform, key=lambda each: STARTUP not in each):
-        for container in dict.fromkeys(key for _, key in varying):
-            yield frozenset((n, key) for n, key in varying if (n in slow) == (key == container))
-    for ends in _ends(varying) if are_few else ():
-        yield frozenset(each for each, is_slow in zip(varying, ends, strict=True) if is_slow)
+def _longest_except(durations: Iterable[str], shortest: str) -> Assumptions:
+    return Assumptions(longest=tuple(name for name in durations if name != shortest))
 
 
-def _ends(durations: list[str] | list[tuple[str, str]]) -> Iterator[tuple[bool, ...]]:
-    return product((False, True), repeat=len(durations))
+def _with_durations(variables: list[_Variable], durations: Sequence[str]) -> frozenset[_Variable]:
+    return frozenset(each for each in variables if each.duration in durations)
+
+
+def _subsets(items: list[T]) -> Iterator[list[T]]:
+    for is_included in product((False, True), repeat=len(items)):
+        yield list(compress(items, is_included))
+
+
+def _slow_sets(variables: list[_Variable], *, wants_all: bool) -> Iterator[frozenset[_Variable]]:
+    """Yield the variables that are at their upper end in each corner. A corner may recur."""
+    varied = {each.duration for each in variables}
+    choices = list(_subsets([name for name in _OF_CONTAINERS if name in varied]))
+
+    # All containers are alike.
+    for slow_durations in choices:
+        yield _with_durations(variables, slow_durations)
+
+    # One container has the slow durations, and all others have the opposite. Slow starts are first.
+    for slow_durations in sorted(choices, key=lambda each: STARTUP not in each):
+        alike = _with_durations(variables, slow_durations)
+        for container in dict.fromkeys(each.container for each in variables):
+            others = {each for each in variables if each.container != container}
+            yield alike.symmetric_difference(others)
+
+    if wants_all:
+        yield from map(frozenset, _subsets(variables))
 
 
 def _corner(
-    space: AssumptionSpace, varying: list[tuple[str, str]], slow: frozenset[tuple[str, str]]
+    space: AssumptionSpace, variables: list[_Variable], slow: frozenset[_Variable]
 ) -> Assumptions:
     """Return a corner as the end that most containers have, and the exceptions."""
-    mostly_slow = {
-        name
-        for name in _OF_CONTAINERS
-        if 2 * sum(n == name for n, _ in slow) > sum(n == name for n, _ in varying)
+    containers = Counter(each.duration for each in variables)
+    slow_containers = Counter(each.duration for each in slow)
+    mostly_slow = {name for name, count in slow_containers.items() if 2 * count > containers[name]}
+    exceptions = {
+        str(each): MAX_SECONDS if each in slow else 0  # each stands for the nearer end
+        for each in variables
+        if (each in slow) != (each.duration in mostly_slow)
     }
-    chosen = {
-        f"{name} {key}": MAX_SECONDS if (name, key) in slow else 0
-        for name, key in varying
-        if ((name, key) in slow) != (name in mostly_slow)
-    }
-    kubelet = KUBELET_DURATIONS if any(name != SHUTDOWN for name, _ in slow) else ()
-    wanted = (*mostly_slow, *CLUSTER_DURATIONS, *kubelet)
+    wanted = {*mostly_slow, *CLUSTER_DURATIONS}
+    if slow_containers.keys() - {SHUTDOWN}:
+        wanted.update(KUBELET_DURATIONS)
     longest = tuple(name for name in space.varying() if name in wanted)
-    return Assumptions(longest, chosen=FrozenMap(chosen))
+    return Assumptions(longest=longest, chosen=FrozenMap(exceptions))

@@ -43,27 +43,15 @@ def with_packing(
     """
     cluster = cluster_config(config)
     assert cluster is not None
-    terms, is_sampled = _ranking(first, nodes), len(nodes) > MIN_FEASIBLE_NODES_TO_FIND
+    terms = _ranking(first, nodes)
 
     def packed(profile: ProfileConfig) -> ProfileConfig:
-        weight = MAX_NODE_SCORE * (_DEFAULT_WEIGHTS + sum(profile.weights.values()))
-        weights = profile.weights.set("NodeAffinity", weight)
-        return evolve(
-            profile,
-            disabled=tuple(
-                "filter/NodeAffinity" if each == "NodeAffinity" else each
-                for each in profile.disabled
-                if each not in ("score/*", "score/NodeAffinity")
-            ),
-            weights=weights.set(PLANNED_PLACEMENT, 2 * MAX_NODE_SCORE * weight)
-            if planned
-            else weights,
-            percentage_of_nodes_to_score=100
-            if is_sampled
-            else profile.percentage_of_nodes_to_score,
-            added_affinity=evolve(profile.added_affinity, preferred=terms),
-            planned_pods=planned or profile.planned_pods,
-        )
+        profile = _with_decisive_affinity(profile, terms)
+        if planned:
+            profile = _with_plan(profile, planned)
+        if len(nodes) > MIN_FEASIBLE_NODES_TO_FIND:  # a sample of the nodes might lack ``first``
+            profile = evolve(profile, percentage_of_nodes_to_score=100)
+        return profile
 
     schedulers = tuple(
         evolve(each, profiles=tuple(map(packed, each.profiles)))
@@ -72,11 +60,42 @@ def with_packing(
     return with_cluster_config(config, schedulers=schedulers)
 
 
+def _with_decisive_affinity(
+    profile: ProfileConfig, terms: tuple[PreferredSchedulingTerm, ...]
+) -> ProfileConfig:
+    """Return the profile with these preferences, of which one point outweighs all other scores."""
+    weight = MAX_NODE_SCORE * (_DEFAULT_WEIGHTS + sum(profile.weights.values()))
+    # NodeAffinity must score, even if the user's profile has disabled it. Its filter stays off.
+    disabled = tuple(
+        "filter/NodeAffinity" if each == "NodeAffinity" else each
+        for each in profile.disabled
+        if each not in ("score/*", "score/NodeAffinity")
+    )
+    return evolve(
+        profile,
+        disabled=disabled,
+        weights=profile.weights.set("NodeAffinity", weight),
+        added_affinity=evolve(profile.added_affinity, preferred=terms),
+    )
+
+
+def _with_plan(profile: ProfileConfig, planned: tuple[PlannedPods, ...]) -> ProfileConfig:
+    """Return the profile with a plan, which in turn outweighs its node affinity."""
+    weight = 2 * MAX_NODE_SCORE * profile.weights["NodeAffinity"]
+    weights = profile.weights.set(PLANNED_PLACEMENT, weight)
+    return evolve(profile, weights=weights, planned_pods=planned)
+
+
 def _ranking(first: Node, nodes: Sequence[Node]) -> tuple[PreferredSchedulingTerm, ...]:
+    """Return terms that prefer ``first``, then the rest of its zone, and then the other nodes."""
     zone = first.metadata.labels.get(ZONE_LABEL)
-    ranked = sorted(
-        nodes, key=lambda each: (each != first, each.metadata.labels.get(ZONE_LABEL) != zone)
-    )[:MAX_RANKED_NODES]
+
+    def distance(node: Node) -> int:
+        if node == first:
+            return 0
+        return 1 if node.metadata.labels.get(ZONE_LABEL) == zone else 2
+
+    ranked = sorted(nodes, key=distance)[:MAX_RANKED_NODES]
     terms = [
         PreferredSchedulingTerm(
             _RANK_WEIGHT * (len(ranked) - rank),

@@ -1,4 +1,7 @@
-"""The part of the manifests that a simulation of some objects needs."""
+"""The part of the manifests that a simulation of some objects needs.
+
+An object's *name* here is its kind and key, such as ``Deployment default/web``.
+"""
 
 from __future__ import annotations
 
@@ -12,6 +15,7 @@ from wavetank.invariants.feasibility.problem import affinity_of
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.cascades import with_needed_workloads
 from wavetank.manifests.inventory.workloads import (
+    Workload,
     all_pod_sources,
     kind_and_key_of,
     representative_pod,
@@ -44,24 +48,37 @@ def _dependency_edges(manifests: Manifests) -> Iterator[tuple[str, str]]:
             yield each.kind_and_key, kind_and_key_of(obj)
             yield kind_and_key_of(obj), each.kind_and_key
     for obj in manifests.of_kind("HorizontalPodAutoscaler"):
-        target = scale_target_of(obj)
-        yield from ((target, kind_and_key_of(obj)), (kind_and_key_of(obj), target))
+        yield scale_target_of(obj), kind_and_key_of(obj)
+        yield kind_and_key_of(obj), scale_target_of(obj)
     workloads = all_pod_sources(manifests)
-    for each in workloads:
-        name, pod = each.kind_and_key, representative_pod(each.template_of)
-        assert pod is not None
-        yield from ((name, reference.name) for reference in config_references(pod))
-        yield from ((name, f"PersistentVolumeClaim {key}") for key in pod_claim_keys(pod))
-        for account in filter(None, ("default", each.spec.rest.get("serviceAccountName"))):
-            yield name, f"ServiceAccount {each.namespace}/{account}"
-        for other in with_needed_workloads(manifests, [each])[1:]:
-            yield name, other.kind_and_key
-        for term in affinity_of(each.spec):
-            matching = (w for w in workloads if matches(term.label_selector, w.labels))
-            yield from ((name, other.kind_and_key) for other in matching)
-    for obj in manifests.of_kind("CustomResourceDefinition"):
-        custom = manifests.of_kind(f"{obj.spec.names.kind}.{obj.spec.group}")
-        yield from ((kind_and_key_of(each), kind_and_key_of(obj)) for each in custom)
+    for workload in workloads:
+        for needed in _needs_of_pods(manifests, workload, workloads):
+            yield workload.kind_and_key, needed
+    for definition in manifests.of_kind("CustomResourceDefinition"):
+        for obj in manifests.of_kind(f"{definition.spec.names.kind}.{definition.spec.group}"):
+            yield kind_and_key_of(obj), kind_and_key_of(definition)
+
+
+def _needs_of_pods(
+    manifests: Manifests, workload: Workload, workloads: Collection[Workload]
+) -> Iterator[str]:
+    """Yield the configuration, volumes and accounts of its pods, and the workloads that they need.
+
+    Those are the workloads that a probe depends on, and those that an affinity term selects.
+    """
+    pod = representative_pod(workload.template_of)
+    assert pod is not None
+    yield from (reference.name for reference in config_references(pod))
+    yield from (f"PersistentVolumeClaim {key}" for key in pod_claim_keys(pod))
+    yield f"ServiceAccount {workload.namespace}/default"
+    if account := workload.spec.rest.get("serviceAccountName"):
+        yield f"ServiceAccount {workload.namespace}/{account}"
+    _, *probed = with_needed_workloads(manifests, [workload])
+    yield from (each.kind_and_key for each in probed)
+    for term in affinity_of(workload.spec):
+        for each in workloads:
+            if matches(term.label_selector, each.labels):
+                yield each.kind_and_key
 
 
 class ObjectDependencyGraph:
@@ -75,12 +92,15 @@ class ObjectDependencyGraph:
 
     def dependents(self, names: Collection[str]) -> set[str]:
         """Return the objects that need one of these."""
-        objects = filter(None, map(self._objects.get, names))
-        namespaces = {namespace_of(obj) for obj in objects if obj.kind in IMPLICIT_DEPENDENCY_KINDS}
-        found = {w.kind_and_key for w in self._workloads if namespaces & {"", w.namespace}}
-        return found | {
-            name for name, needs in self._needs.items() if any(each in names for each in needs)
+        found = {name for name, needs in self._needs.items() if any(n in names for n in needs)}
+        affected_namespaces = {
+            namespace_of(obj) for obj in self._named(names) if obj.kind in IMPLICIT_DEPENDENCY_KINDS
         }
+        affects_all = "" in affected_namespaces
+        for workload in self._workloads:
+            if affects_all or workload.namespace in affected_namespaces:
+                found.add(workload.kind_and_key)
+        return found
 
     def around(self, names: Iterable[str], *, with_competitors: bool = True) -> set[str]:
         """Return these objects with all that they need.
@@ -88,18 +108,26 @@ class ObjectDependencyGraph:
         ``with_competitors`` adds the workloads that share a quota, or the user's nodes, with them.
         """
         found = set(reachable(names, lambda name: self._needs.get(name, ())))
-        objects = list(filter(None, map(self._objects.get, found)))
+        objects = self._named(found)
+        implicit = self._implicit_dependencies(objects)
+        limits = [kind_and_key_of(obj) for obj in implicit if obj.kind in ("Node", "ResourceQuota")]
+        if with_competitors and limits and any(map(representative_pod, objects)):
+            return self.around(found | self.dependents(limits), with_competitors=False)
+        return found | set(map(kind_and_key_of, implicit))
+
+    def _named(self, names: Iterable[str]) -> list[Any]:
+        """Return the objects with these names. A name may refer to one that the manifests lack."""
+        return [self._objects[name] for name in names if name in self._objects]
+
+    def _implicit_dependencies(self, objects: list[Any]) -> list[Any]:
+        """Return what can affect any pod of the cluster, or of these objects' namespaces."""
         namespaces = {"", *(obj.metadata.namespace for obj in objects)}
-        implicit = [
+        return [
             obj
             for kind in IMPLICIT_DEPENDENCY_KINDS
             for obj in self._manifests.of_kind(kind)
             if namespace_of(obj) in namespaces
         ]
-        limits = [kind_and_key_of(o) for o in implicit if o.kind in ("Node", "ResourceQuota")]
-        if with_competitors and limits and any(map(representative_pod, objects)):
-            return self.around(found | self.dependents(limits), with_competitors=False)
-        return found | set(map(kind_and_key_of, implicit))
 
 
 @memoize_last_call

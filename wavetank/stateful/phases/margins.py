@@ -1,4 +1,8 @@
-"""Reports margins: how far a failure is from passing, and on request a pass from failing."""
+"""Reports margins: how far a failure is from passing, and on request a pass from failing.
+
+A failure gets two sections. ``Margin`` has the durations at which it begins, and ``Assumed`` has
+the durations, leaders and placement of its run. ``engine/thresholds.py`` does the bisection.
+"""
 
 from __future__ import annotations
 
@@ -42,7 +46,8 @@ MAX_TOLERATED_LAG = 60
 
 def add_failure_margins(test: MachineTest, failure: CaseFailure, wanted: settings) -> None:
     """Add the durations and the placement that a failure needs to its explanation."""
-    shrunk, outcome = failure.shrunk, test.failed_timeline
+    shrunk = failure.shrunk
+    outcome = test.failed_timeline
     if test.setup().assumptions is None:
         return
     try:
@@ -63,7 +68,7 @@ def add_assumed(test: MachineTest, failure: MachineFailure) -> None:
         if (space := test.setup().assumptions) is None:
             return
         assumptions = failure.start if isinstance(failure.start, Assumptions) else LUCKIEST
-        lines = list(_assumed(space, assumptions, failure, test))
+        lines = list(_describe_assumptions(space, assumptions, failure, test))
     if part is not None:
         where = describe_slice(test.setups.slices.plan(part))
         lines.append(
@@ -72,33 +77,42 @@ def add_assumed(test: MachineTest, failure: MachineFailure) -> None:
     add_section(failure.error, "Assumed", lines)
 
 
-def _assumed(
+def _describe_assumptions(
     space: AssumptionSpace, assumptions: Assumptions, failure: MachineFailure, test: MachineTest
 ) -> Iterator[str]:
-    if assumptions.longest or assumptions.chosen or _may_depend_on_probe_phase(failure.run):
+    run = failure.run
+    if assumptions.longest or assumptions.chosen or _may_depend_on_probe_phase(run):
         yield joined(space.describe_durations(assumptions), "; the durations option changes these")
-    usual = space.leaders.usual
-    topology = control_plane_of(failure.run.state).config.control_plane
     # The usual leaders are worth a line only if they are not the first host.
-    leaders = {k: v for k, v in usual.items() if getattr(topology, k)} | dict(assumptions.leaders)
+    topology = control_plane_of(run.state).config.control_plane
+    leaders = {role: host for role, host in space.leaders.usual.items() if getattr(topology, role)}
+    leaders.update(assumptions.leaders)
     if leaders:
         options = ", ".join(f'{role}="{host}"' for role, host in leaders.items())
         yield f"{describe_leaders(FrozenMap(leaders))}; ControlPlaneConfig({options}) starts so"
     if placement := space.placement_under(assumptions):
-        model, actions = failure.run.model, failure.run.actions
-        last = max((n for n, each in enumerate(actions) if is_disturbance(model, each)), default=0)
-        before = Run(model, failure.run.config, test.setup().unchecked)
-        before.follow(actions[:last])
-        yield from placement.explain(before.state).splitlines()
+        yield from placement.explain(_state_before_last_disturbance(run, test)).splitlines()
+
+
+def _state_before_last_disturbance(run: Run[Any], test: MachineTest) -> Any:
+    """Return the state in which the pods are still where the disturbance found them."""
+    indexes = (index for index, each in enumerate(run.actions) if is_disturbance(run.model, each))
+    before = Run(run.model, run.config, test.setup().unchecked)
+    before.follow(run.actions[: max(indexes, default=0)])
+    return before.state
 
 
 def _may_depend_on_probe_phase(run: Run[Any]) -> bool:
     """Return whether a container with a known start-up is being restarted, or has been."""
-    machines = control_plane_of(run.state).machines.values()
-    runs = (each for m in machines for sandbox in m.pods.values() for each in sandbox.containers)
+    containers = (
+        container
+        for machine in control_plane_of(run.state).machines.values()
+        for sandbox in machine.pods.values()
+        for container in sandbox.containers
+    )
     return any(
         each.behaviour and each.behaviour.opens_after and (each.stopped_for or each.restarts)
-        for each in runs
+        for each in containers
     )
 
 
@@ -121,10 +135,11 @@ def _tolerances(client: MachineClient, part: Reduction | None) -> tuple[str, ...
     with suppress(OutsideSlice), client.setups.reduced(part):
         lag = _tolerated_lag(client, client.setups.space) if has_pods else ()
         return (*lag, *describe_load_margins(client))
-    return _tolerances(client, None)
+    return _tolerances(client, None)  # a run has read something outside the slice
 
 
 def _tolerated_lag(client: MachineClient, space: AssumptionSpace) -> Iterator[str]:
+    """Yield a line on the slowest propagation of endpoints with which the timelines pass."""
     if space.ranges.endpoints is None:
         return
     tried = space.alternatives() or [LUCKIEST]
@@ -136,8 +151,9 @@ def _tolerated_lag(client: MachineClient, space: AssumptionSpace) -> Iterator[st
         return failing_timeline_in_corners(client, lagging) is None
 
     passed = max(space.assumed_seconds(tried[0])[ENDPOINTS].values())
-    if passes(max(passed, MAX_TOLERATED_LAG)):
-        yield f"holds even if endpoint changes take {max(passed, MAX_TOLERATED_LAG)} s to propagate"
+    longest = max(passed, MAX_TOLERATED_LAG)
+    if passes(longest):
+        yield f"holds even if endpoint changes take {longest} s to propagate"
     else:
         lag = passes_up_to(passes, passed, MAX_TOLERATED_LAG)
         yield f"holds if endpoint changes propagate within {lag} s, and fails at {lag + 1} s"
