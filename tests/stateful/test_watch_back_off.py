@@ -4,9 +4,13 @@ import json
 
 import pytest
 
-from tests.conformance_list.objects import node, workload
+from tests.conformance_list.objects import node, pod, workload
+from wavetank import KUBE, CrashServer, KubeConfig, decode_object, invariants_for
+from wavetank.core.runs.run import Run
 from wavetank.core.traces.objects_read import recording_reads
+from wavetank.invariants.checker import Checker
 from wavetank.model.canonical import canonicalize
+from wavetank.model.cluster.clock import PassTime
 from wavetank.model.evolve import evolve
 from wavetank.report.explanation.failures import explain_failure
 
@@ -104,3 +108,13 @@ def test_a_back_off_does_not_explain_a_wait_that_ended_before_it(scaled_after):
 def test_exploration_tells_states_apart_by_their_back_off(scaled_after):
     waiting = scaled_after(OUTAGE, 5).state.processes["scheduler"]
     assert canonicalize(waiting, {}) != canonicalize(evolve(waiting, watch_back_off=None), {})
+
+
+@pytest.mark.parametrize("seconds", [5, 60, 300])
+def test_the_recovery_phase_takes_no_back_off_for_a_livelock(seconds):
+    config = KubeConfig(objects=(decode_object(pod("p")),), faults={"crash_api_server": 1})
+    run = Run(KUBE, config, Checker(KUBE, invariants_for(KUBE)))
+    run.play([CrashServer("api-1"), PassTime(seconds)], recovers=False)
+    assert run.state.clock == seconds
+    run.settle()
+    assert (run.recovery.verdict, run.findings) == ("reached", ())
