@@ -37,7 +37,7 @@ def test_every_development_dependency_is_pinned_to_an_allowed_version():
         ("prove compare_and_swap", 0, "proved"),
         ("check examples/broken/no-drain --steps 100 --no-save", 1, "drain"),
         (
-            "hunt --defect B1 --steps 3000 --no-save "
+            "hunt --defect B1 --steps 9000 --no-save "
             "--invariant replicaset_creates_no_surplus_pods",
             1,
             "replicaset_creates_no_surplus_pods",
