@@ -129,9 +129,9 @@ def test_the_first_failure_of_the_readme_fits_one_screen(run, tmp_path):
     assert output.count("Cause:") == output.count("wavetank replay traces/") == 1
     assert "Failed check:\n    test_runbook.py:10: writes_resume = writes_succeed(" in output
     assert str(tmp_path) not in output and not GLOSSARY.search(output)
-    shown = next(
-        text for each in README if each.language == "console" for _, text in commands(each)
-    )
+    consoles = (each for each in README if each.language == "console")
+    transcripts = (pair for each in consoles for pair in commands(each))
+    shown = next(text for command, text in transcripts if command == "pytest -q test_runbook.py")
     assert matches_transcript(shown, output)
     assert "..." not in shown.strip().splitlines()[1:-1]
     saved = json.loads(next(tmp_path.glob("traces/*.json")).read_text())
