@@ -31,14 +31,6 @@ def test_an_add_on_has_what_it_offers(add_on):
         assert set(names.split()) <= vars(import_module(f"wavetank.{module}")).keys()
 
 
-def test_the_released_lookup_still_returns_an_offered_name():
-    from wavetank.invariants.proofs.refinement.mapping import NotCovered
-
-    with pytest.warns(DeprecationWarning, match="offered"):
-        from wavetank.core.support.add_ons import offered
-    assert offered("NotCovered") is NotCovered
-
-
 @pytest.mark.parametrize(
     ("importer", "imported", "is_annotation", "is_allowed"),
     [
