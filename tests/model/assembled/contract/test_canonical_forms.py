@@ -15,8 +15,10 @@ from tests.model.assembled.contract.models import MODELS, random_states
 from tests.model.assembled.contract.twins import later, twin_of
 from wavetank.core.extensions import invariants_for
 from wavetank.invariants.checker import Checker
+from wavetank.model.api.times import format_time
 from wavetank.model.assembled.fair_round import run_fair_round
 from wavetank.model.canonical import FormWithOutline
+from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.interface import Model
 
 pytestmark = pytest.mark.slow
@@ -55,19 +57,31 @@ def test_state_and_its_twin_evolve_identically(model: Model[Any]) -> None:
             assert here == there, f"after {rounds} rounds, {first_difference(here, there)}"
 
 
+def with_ages(shape, earlier, now):
+    """Replace each time that a round has written as text, such as lastUpdateTime, by its age."""
+    plane = getattr(now, "plane", now)
+    if not isinstance(plane, ControlPlane):
+        return shape
+    since = getattr(earlier, "plane", earlier).clock
+    ages = {format_time(each): plane.clock - each for each in range(since, plane.clock + 1)}
+    return tuple(ages.get(each, each) if isinstance(each, str) else each for each in shape)
+
+
 def test_states_of_one_shape_have_successors_of_one_shape(model: Model[Any]) -> None:
     without_readings = tuple(each for each in invariants_for(model) if not each.all_ghosts)
     checker = Checker.of(model, without_readings)
     follower: dict[Any, tuple[Any, Any]] = {}
     for state in random_states(model, seed=3, walks=6, every=10 * FEWER.get(model.name, 1)):
-        before = None
+        before = earlier = None
         for now in fair_rounds(model, state):
             shape = model.shape(now)
             missing = tuple(r.invariant.name for r in checker.reached(now) if r.missing)
             if before is not None:
-                known = follower.setdefault(before, (shape, missing))
-                assert known == (shape, missing), first_difference(known[0], shape)
+                successor = with_ages(shape, earlier, now)
+                known = follower.setdefault(before, (successor, missing))
+                assert known == (successor, missing), first_difference(known[0], successor)
             before = shape
+            earlier = now
 
 
 def test_states_with_one_form_have_one_outline(model: Model[Any]) -> None:
