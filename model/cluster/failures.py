@@ -280,7 +280,7 @@ def failure_rules(cast: ControllerRegistry) -> tuple[Rule[ControlPlane], ...]:
     return (
         Rule(
             HealNode,
-            partial(_heal_node_partition, cast),
+            lambda plane, action: _heal_node_partition(cast, plane, action),
             node_choices,
             lambda plane, action: (
                 None if action.node in plane.cut else "the node is not partitioned"
