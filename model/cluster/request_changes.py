@@ -213,7 +213,7 @@ class RequestChanges:
     def _timing_termination(self, plane: ControlPlane, pod: Pod) -> Iterator[str]:
         """Yield the Services to which it matters for how long a pod has been terminating.
 
-        That is few of them, which counts because the pods of a lost node terminate for ever.
+        Few Services qualify. That saves work, because the pods of a lost node terminate forever.
         """
         machine = plane.machines.get(pod.spec.node_name)
         is_on_node = machine is not None and pod.metadata.uid in machine.pods

@@ -63,7 +63,7 @@ class PlacementTrials:
         self.config = config
         self.cluster = cluster
         plane = control_plane_of(start)
-        # An imported cluster at rest schedules nothing, so its candidates need not run.
+        # A converged imported cluster schedules nothing, so its candidates need not run.
         self._is_at_rest = cluster.is_imported and not pending_work(start)
         self.default = Settled(plane, 0, True) if self._is_at_rest else _settle(after_rounds)
         self.problem = PackingProblem(plane, self.default.plane)
