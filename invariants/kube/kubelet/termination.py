@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
 from wavetank.invariants.topics import Only
+from wavetank.model.apiserver.requests import UpdateStatus
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ABANDONED_WRITER_SUFFIX, ApiEvent
 from wavetank.model.interface import Action
@@ -27,9 +28,21 @@ def kubelet_removes_pod_only_after_containers_stop(
 ) -> Iterator[str]:
     """A kubelet removes a Pod object only after the pod's containers have stopped."""
     for seen in observed:
+        if _completes_forced_deletion(seen):
+            continue
         machine = after.machines[
             seen.by.removeprefix(KUBELET_PREFIX).removesuffix(ABANDONED_WRITER_SUFFIX)
         ]
         sandbox = machine.pods.get(seen.uid)
         if sandbox is not None and sandbox.state != "stopped":
             yield f"{seen.sentence()} while its containers are still {sandbox.state}"
+
+
+def _completes_forced_deletion(seen: ApiEvent) -> bool:
+    """A forced deletion first stores a grace period of 0, and then removes the object.
+
+    Any update between those two writes removes it instead (``ShouldDeleteDuringUpdate`` in
+    k8s.io/apiserver, ``registry/generic/registry/store.go``).
+    """
+    is_forced = seen.before.metadata.deletion_grace_period_seconds == 0
+    return is_forced and isinstance(seen.request, UpdateStatus)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pytest
 from attrs import evolve
 
 from tests.invariants.kube.running_pod import KEY, NODE, POD, STEP, UID, event
@@ -12,7 +13,7 @@ from wavetank.invariants.kube.kubelet.termination import (
     kubelet_removes_pod_only_after_containers_stop,
 )
 from wavetank.invariants.reference.kubelet.running_pods import kubelet_starts_only_pods_of_its_node
-from wavetank.model.apiserver.requests import Delete
+from wavetank.model.apiserver.requests import Delete, UpdateStatus
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.observed import PodStarted
 from wavetank.model.semantic_types import ProcessName
@@ -46,3 +47,15 @@ def test_a_pod_is_removed_after_its_containers_have_stopped() -> None:
     assert not list(kubelet_removes_pod_only_after_containers_stop(PLANE, STEP, empty, (removed,)))
     (missing,) = kubelet_converges_to_bound_pods(empty)
     assert missing == f"node {NODE} does not run pod {KEY} ({UID}), which is bound to it"
+
+
+@pytest.mark.parametrize(
+    ("grace", "sent", "is_reported"),
+    [(0, UpdateStatus(POD), False), (30, UpdateStatus(POD), True), (0, Delete("Pod", KEY), True)],
+)
+def test_a_status_update_may_complete_only_a_forced_deletion(grace, sent, is_reported):
+    metadata = evolve(POD.metadata, deletion_timestamp=grace, deletion_grace_period_seconds=grace)
+    pod = evolve(POD, metadata=metadata)
+    removed = event("deleted", pod, pod, ProcessName(f"kubelet-{NODE}"), sent)
+    found = kubelet_removes_pod_only_after_containers_stop(PLANE, STEP, PLANE, (removed,))
+    assert any(found) == is_reported
