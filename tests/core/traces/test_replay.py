@@ -1,5 +1,7 @@
 """What can have become of a trace since it was saved."""
 
+import json
+
 import pytest
 from attrs import evolve
 
@@ -8,6 +10,7 @@ from wavetank.core.models import model_named
 from wavetank.core.runs.run import state_digests
 from wavetank.core.traces.replay import defect_of, rebase_trace, replay, replay_without_defect
 from wavetank.core.traces.trace import Trace
+from wavetank.core.traces.trace_file import dump_trace, load_trace
 from wavetank.model.raft.group.rules import Apply, Deliver, Sync
 from wavetank.search.hunts.request import HuntRequest
 
@@ -67,6 +70,15 @@ def test_a_step_that_a_repair_has_removed_is_skipped(trace: Trace) -> None:
 )
 def test_no_repair_explains_these_skipped_steps(trace: Trace, changes) -> None:
     assert replay(with_lost_step(trace, **changes)).outcome == "not_enabled"
+
+
+def test_an_edit_is_not_taken_for_a_repair(trace: Trace) -> None:
+    saved = json.loads(dump_trace(with_lost_step(trace)))
+    reformatted = load_trace(json.dumps(saved, sort_keys=True), "trace")
+    assert replay(reformatted).outcome == "holds"
+    assert replay(evolve(reformatted, actions=reformatted.actions[::-1])).outcome == "not_enabled"
+    saved["actions"].reverse()
+    assert replay(load_trace(json.dumps(saved), "trace")).outcome == "not_enabled"
 
 
 @pytest.mark.parametrize("action", [Sync(99), Deliver(1, 0), Deliver(-1, 2)])

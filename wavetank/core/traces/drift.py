@@ -53,11 +53,13 @@ def first_drifted_step(trace: Trace) -> int | None:
 def may_lose_steps_to_repair(trace: Trace) -> bool:
     """Return whether a repair of the model can explain why a saved step is impossible now.
 
-    The digests show that each step was possible when the trace was saved. An injected bug cannot
+    The digests show that each step of an unedited trace was once possible. An injected bug cannot
     have been repaired, and a real program would have sent other requests in other states.
     """
+    if not trace.digests or trace.is_edited:
+        return False
     has_recorded_requests = trace.has_real_components or trace.model.startswith("served")
-    return bool(trace.digests) and trace.defect is None and not has_recorded_requests
+    return trace.defect is None and not has_recorded_requests
 
 
 def are_extensions_unchanged(trace: Trace) -> bool:

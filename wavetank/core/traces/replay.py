@@ -211,9 +211,8 @@ def _has_only_release_changed(trace: Trace) -> bool:
     A program may edit a trace that it has read, and may have code of which a trace has no digest.
     No release corrects a custom model.
     """
-    is_edited = trace.read_inputs not in (None, (trace.defect, trace.config, trace.actions))
     is_custom_model = (trace.model, "") in registered_extensions()
-    if not trace.earlier_release or is_edited or is_custom_model:
+    if not trace.earlier_release or trace.is_edited or is_custom_model:
         return False
     invariants = _invariants_to_check(trace, model_named(trace.model), only=True)
     has_users_code = has_user_extensions(trace.model) or any(map(is_user_invariant, invariants))

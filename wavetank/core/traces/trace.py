@@ -21,7 +21,7 @@ TRACE_VERSION = 14
 """The format of new traces.
 
 Format 13 lacks ``EtcdConfig.own_clients``, and the requests and watches of those clients.
-It also lacks ``Durations.known_startups``.
+It also lacks ``Durations.known_startups``, Merkle digests and the checksum.
 Format 12 also lacks ``KubeConfig.long_hash_digits``, the action ``kubectl_read``, the delays
 between a procedure's calls, and the flag ``pvclaimbinder-sync-period``.
 Format 11 also lacks the pytest test that ran a machine (``saved_by``, ``needs_test``),
@@ -151,7 +151,8 @@ class Trace:
     - ``objects_read``: the objects that a user's invariant read when it failed, such as
       ``Pod default/web-1``.
     - ``explanation``: the sections that every report of the failure begins with, the cause first.
-    - ``read_inputs``: ``(defect, config, actions)`` as a file had them, or None. It is not saved.
+    - ``read_inputs``: ``(defect, config, actions)`` as a file had them, ``()`` if they do not match
+      its checksum, or None. It is not saved.
     """
 
     model: str
@@ -187,6 +188,11 @@ class Trace:
         """The version of wavetank that saved the trace, or "" if that is the present one."""
         release = self.made_by.get("wavetank", "")
         return "" if release == __version__ else release
+
+    @property
+    def is_edited(self) -> bool:
+        """Whether its inputs are known to differ from those with which it was saved."""
+        return self.read_inputs not in (None, (self.defect, self.config, self.actions))
 
     @property
     def is_own_check(self) -> bool:
