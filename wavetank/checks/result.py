@@ -40,8 +40,9 @@ class CheckResult:
     - ``table``: the answers to the default questions.
     - ``next_command``: if input was not read, a command line that can give a verdict, or "".
     - ``unchecked_charts``: the directories of the deployable charts of which nothing was checked.
-    - ``chart_commands``, ``partial_command``: without a ``next_command``, a command line for each
-      chart that needs the user's help, and one that checks all but those charts, or "".
+    - ``next_command_omits_chart``: whether ``next_command`` leaves out a deployable chart.
+    - ``chart_commands``: in that case, or without a ``next_command``, a command line for each chart
+      that needs the user's help.
     - ``parts``: the result of each environment by its name, before acceptances.
     - ``is_quick``, ``unasked``: whether the check was quick, and the Services that have no row in
       the table because of that.
@@ -69,7 +70,7 @@ class CheckResult:
     next_command: str = field(default="", kw_only=True)
     unchecked_charts: tuple[str, ...] = field(default=(), kw_only=True)
     chart_commands: tuple[str, ...] = field(default=(), kw_only=True)
-    partial_command: str = field(default="", kw_only=True)
+    next_command_omits_chart: bool = field(default=False, kw_only=True)
     parts: dict[str, CheckResult] = field(factory=dict, kw_only=True, repr=False, eq=False)
     is_quick: bool = field(default=False, kw_only=True)
     unasked: tuple[str, ...] = field(default=(), kw_only=True)

@@ -122,12 +122,12 @@ def format_unchecked_charts(checked: CheckResult) -> str:
 
 def describe_next_steps(checked: CheckResult) -> Iterator[tuple[str, Sequence[str]]]:
     """Yield each purpose with its command lines. What leaves out a chart comes last."""
-    if checked.next_command:
+    if checked.next_command and not checked.next_command_omits_chart:
         yield "to get a verdict", [checked.next_command]
     if checked.chart_commands:
         yield "to check a skipped chart", checked.chart_commands[:MAX_CHART_COMMANDS]
-    if checked.partial_command:
-        yield "to leave out a chart and check only the rest", [checked.partial_command]
+    if checked.next_command_omits_chart:
+        yield "to leave out a chart and check only the rest", [checked.next_command]
 
 
 def describe_limits(checked: CheckResult) -> Iterator[str]:
@@ -200,6 +200,8 @@ def encode_scope(checked: CheckResult) -> dict[str, Any]:
         "environments": list(checked.environments),
         "pods_not_simulated": _custom_resources_with_pods(checked),
         "next_command": checked.next_command or None,
+        "next_command_omits_chart": checked.next_command_omits_chart,
+        "chart_commands": list(checked.chart_commands),
         "unchecked_charts": list(checked.unchecked_charts),
         "unmodelled": [
             {"type": each.topic.name.lower(), "name": each.name, "object": each.owner}

@@ -73,11 +73,10 @@ def with_next_command(
         if search.run() and search.options != given:
             typed = getattr(arguments, "command_line", ("check", *checked.paths))
             command = _format_command(typed, given, search.options, manifests)
-    if command and not search.loses_chart():
-        checked = evolve(checked, next_command=command)
-    else:
+    checked = evolve(checked, next_command=command)
+    if not command or search.loses_chart():
         commands = tuple(dict.fromkeys(search.chart_commands(given.target_cluster)))
-        checked = evolve(checked, chart_commands=commands, partial_command=command)
+        checked = evolve(checked, chart_commands=commands, next_command_omits_chart=bool(command))
     renderer.options = given  # the check may go on
     unread = list(map(search.with_safe_fix, manifests.unread))
     if not _has_servers([manifests]):

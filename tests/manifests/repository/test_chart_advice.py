@@ -97,7 +97,9 @@ def test_the_exclusion_of_a_chart_comes_last_and_is_no_verdict(check):
     assert first == "  wavetank check chart --values FILE"
     assert purpose.startswith("to leave out a chart") and last.endswith("--exclude='chart chart'")
     data = json.loads(check({}, "--format=json")[1])
-    assert data["next_command"] is None and data["unchecked_charts"] == ["chart"]
+    assert data["next_command"].endswith("--exclude='chart chart'")
+    assert data["next_command_omits_chart"] and data["unchecked_charts"] == ["chart"]
+    assert data["chart_commands"] == [first.strip()]
 
 
 def test_the_command_for_a_chart_has_only_what_that_chart_needs(check):
