@@ -23,7 +23,9 @@ def deployments(repository):
     return {name for each in replicas(repository) for name in each}
 
 
-@pytest.mark.parametrize("top", ["pkg/testdata", "src/test", "tests", "e2e", "a/golden"])
+@pytest.mark.parametrize(
+    "top", ["pkg/testdata", "src/test", "tests", "e2e", "a/golden", "overlays/e2e/fixtures"]
+)
 def test_test_data_is_listed_once_with_a_count(top):
     files = {
         f"{top}/a/other.yaml": OTHER,
@@ -37,7 +39,9 @@ def test_test_data_is_listed_once_with_a_count(top):
     assert repository.unread[0].reason.startswith("it is test data (3 files)")
 
 
-@pytest.mark.parametrize("folder", ["overlays/test", "invalidation", "contests"])
+@pytest.mark.parametrize(
+    "folder", ["overlays/test", "overlays/e2e", "a/envs/tests/b", "invalidation", "contests"]
+)
 def test_a_similar_name_is_no_test_data(folder):
     assert "default/other" in deployments(read(SHIPPED | {f"{folder}/a.yaml": OTHER}))
 

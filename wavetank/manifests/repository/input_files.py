@@ -55,6 +55,9 @@ _TEST_DATA_PATH = re.compile(
     rf"|{_TESTS_PATH.pattern}"
     r"|(^|/)((unit)?test|ci|lint(er)?)[-._]values\.|values[-._](ci|lint|unittest)\."
 )
+_ENVIRONMENT_PATH = re.compile(r"(^|/)(overlays|envs|environments|clusters)/(e2e|tests)(?=/|$)")
+"""An environment in which tests run, which is no test data."""
+
 _RESERVED_FOR_TESTS_PATH = re.compile(r"(^|/)(testdata|src/test)(/|$)")
 """Go and Maven reserve these names, so they mean test data outside a Git repository too."""
 
@@ -284,7 +287,9 @@ class InputFiles:
             return is_searched and self._is_in(_RESERVED_FOR_TESTS_PATH, folder)
         has_code = any(self.space.tree.is_file(f"{top}/go.mod") for top in self.input_dirs)
         is_test = has_code and self._is_in(re.compile(r"(^|/)test(ing)?(/|$)"), folder)
-        return is_test or self._is_in(_TEST_DATA_PATH, folder)
+        paths = (os.path.relpath(folder, top) for top in self.input_dirs)
+        others = (_ENVIRONMENT_PATH.sub("", each) for each in paths)
+        return is_test or all(map(_TEST_DATA_PATH.search, others))
 
     def is_unapplied(self, folder: str) -> bool:
         return self.is_test_data(folder) or (
