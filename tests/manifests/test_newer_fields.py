@@ -244,6 +244,17 @@ def test_a_dump_may_have_all_that_the_next_release_adds(tmp_path, capsys):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("has_volume", [False, True])
+def test_a_field_of_a_driver_matters_only_with_volumes(tmp_path, has_volume):
+    driver = ON_BY_DEFAULT["driver"] | {"metadata": {"name": "ebs", "uid": "ebs"}}
+    volumes = [{"name": "v", "csi": {"driver": "ebs"}}] if has_volume else []
+    path = write(tmp_path, *in_pods_of("web", "volumes", volumes), more=[driver])
+    code = 3 if has_volume else 0
+    assert main(["feasible", path]) == code
+    assert main(["check", path, "--quick", "--no-save", "--no-questions"]) == code
+
+
+@pytest.mark.slow
 def test_a_claim_is_an_error_only_if_a_field_can_change_it(tmp_path):
     unknown_strategy = "other deployment", "spec.strategy", {"type": "InPlace"}
     path = write(tmp_path, *in_pods_of("web", *HARMLESS["defaultUser"]), unknown_strategy)

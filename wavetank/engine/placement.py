@@ -52,6 +52,7 @@ from wavetank.manifests.inventory.unread_objects import (
     fix_of,
     placement_gaps,
     require_independence,
+    with_unused_fields_excluded,
 )
 from wavetank.manifests.ordering import in_canonical_order
 from wavetank.manifests.target_cluster import current_target_cluster
@@ -137,6 +138,7 @@ def read_pod_demand(paths: Sequence[str]) -> PodDemand:
     manifests, hooks = without_non_install_hooks(
         in_canonical_order(with_adapted_objects(read_dump_with_gaps(paths)))
     )
+    manifests = with_unused_fields_excluded(manifests)
     needed = (each for each in placement_gaps(manifests) if not each.newer_field)
     require_independence(manifests, "the placement", needed)
     skipped = (*manifests.passed_over, *hooks, *describe_gaps(manifests.unread))

@@ -11,6 +11,7 @@ from wavetank.manifests.adapters.translation import with_adapted_objects
 from wavetank.manifests.dump_gaps import is_dump
 from wavetank.manifests.fixes.values_files import NEW_VALUES_FILE
 from wavetank.manifests.inventory.initial_objects import node_port_conflicts
+from wavetank.manifests.inventory.unread_objects import with_unused_fields_excluded
 from wavetank.manifests.inventory.workloads import kind_and_key_of
 from wavetank.manifests.located_yaml import LocatedError
 from wavetank.manifests.ordering import in_canonical_order
@@ -73,9 +74,8 @@ def prepare_manifests(environment: Environment) -> Manifests:
     # Set aside one rejected custom resource at a time, until the rest can be adapted.
     while True:
         try:
-            return _without_port_conflicts(
-                in_canonical_order(with_adapted_objects(manifests)), environment
-            )
+            adapted = with_unused_fields_excluded(with_adapted_objects(manifests))
+            return _without_port_conflicts(in_canonical_order(adapted), environment)
         except LocatedError as error:
             source = error.place.file, error.place.document, error.place.release
             resources = manifests.resources

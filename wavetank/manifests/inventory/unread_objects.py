@@ -20,6 +20,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
+from attrs import evolve
+
 from wavetank.core.support.errors import BadInput
 from wavetank.invariants.plurals import format_count
 from wavetank.manifests import Manifests
@@ -35,8 +37,9 @@ from wavetank.model.api.devices import DRA_KINDS
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.selectors import matches
 from wavetank.model.api.service import Service
-from wavetank.model.api.volume_attachment import pod_claim_keys
 from wavetank.model.services.gateway import ROUTE_KINDS
+
+_STORAGE_SOURCES = ("persistentVolumeClaim", "ephemeral", "csi")
 
 MAX_LISTED_FIELDS = 5
 
@@ -154,10 +157,8 @@ def _concerns(
         return True
     if gap.newer_field and kind == "Pod":
         return any(document.name == each.metadata.name for each in pods)
-    if gap.newer_field and kind in DRA_KINDS:
-        return any("resourceClaims" in each.spec.rest for each in pods)
-    if gap.newer_field and kind.startswith(("CSI", "PersistentVolume", "StorageClass")):
-        return any(any(pod_claim_keys(each)) for each in pods)
+    if _is_device_or_volume_field(gap):
+        return any(_uses_kind(each, kind) for each in pods)
     if kind in PROXY_KINDS:
         return obj.metadata.name in document.text or bool(
             MASK.search(str(document.get("spec", {})))
@@ -173,6 +174,37 @@ def _concerns(
     return kind != "Pod" and any(
         _may_match(_selector_of(document), e.metadata.labels) for e in pods
     )
+
+
+def _is_device_or_volume_field(gap: UnreadInput) -> bool:
+    kind = kind_of(gap)
+    is_storage = kind.startswith(("CSI", "PersistentVolume", "StorageClass"))
+    return bool(gap.newer_field) and (is_storage or kind in DRA_KINDS)
+
+
+def _uses_kind(pod: Pod, kind: str) -> bool:
+    """Return whether a pod uses any device, or any volume, of which ``kind`` describes a part."""
+    if kind in DRA_KINDS:
+        return "resourceClaims" in pod.spec.rest
+    volumes = pod.spec.rest.get("volumes") or ()
+    return any(source in each for each in volumes for source in _STORAGE_SOURCES)
+
+
+def with_unused_fields_excluded(manifests: Manifests) -> Manifests:
+    """Reduce each unknown field of devices or volumes to a note, if no pod uses any."""
+
+    def judge(gap: UnreadInput) -> UnreadInput:
+        if gap.obstacle is not UnreadReason.UNAVAILABLE or not _is_device_or_volume_field(gap):
+            return gap
+        if any(_uses_kind(each, kind_of(gap)) for each in representative_pods(manifests.objects)):
+            return gap
+        has_claims = any(e.spec.volume_claim_templates for e in manifests.of_kind("StatefulSet"))
+        if has_claims and kind_of(gap) not in DRA_KINDS:
+            return gap
+        reason = "it is not simulated, and concerns no pod"
+        return evolve(gap, obstacle=UnreadReason.EXCLUDED, reason=reason, fix="")
+
+    return evolve(manifests, unread=tuple(map(judge, manifests.unread)))
 
 
 def _selector_of(document: Document) -> dict[str, Any]:
