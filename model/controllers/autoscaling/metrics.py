@@ -38,6 +38,13 @@ def external_metric_names(hpa: Any) -> list[str]:
     return [string_field(nested_object(each, "metric"), "name") for each in sources if each]
 
 
+def workload_metric_names(hpa: Any) -> list[str]:
+    """Return the metrics that an autoscaler reads from its target's pods."""
+    paths = ("resource",), ("containerResource",), ("pods", "metric")
+    metrics = (nested_object(each, *path) for each in hpa.spec.metrics for path in paths)
+    return [string_field(each, "name") for each in metrics if each]
+
+
 def annotated_metric_value(obj: KubeObject, prefix: str, metric: str) -> int | None:
     """Return the amount in the object's annotation, or None if it is missing or invalid."""
     annotation = obj.metadata.annotations.get(f"{prefix}{metric}")

@@ -122,6 +122,21 @@ def test_an_external_metric_scales_without_a_warning(warnings_of, way):
     assert "no effect" not in warnings_of(queue_worker(), load)
 
 
+def test_a_metric_of_pods_leaves_an_external_one_of_its_name_alone(warnings_of):
+    web, scaler = queue_worker()
+    target = {"type": "AverageValue", "averageValue": "100"}
+    of_pods = {"type": "Pods", "pods": {"metric": {"name": "queue"}, "target": target}}
+    scaler["spec"]["metrics"].append(of_pods)
+    scaler["metadata"]["annotations"] = {"load.wavetank.dev/queue": "10"}
+
+    def load(self):
+        self.kubectl.set_load("web", queue=300)
+        self.run_for(60)
+        assert len(self.state.ready_pods("web")) == 3
+
+    assert "no effect" not in warnings_of([web, scaler], load)
+
+
 def test_an_annotation_for_another_metric_warns(warnings_of):
     def load(self):
         annotations = {"load.wavetank.dev/qeue": "30"}

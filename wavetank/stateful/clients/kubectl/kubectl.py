@@ -50,6 +50,7 @@ from wavetank.model.cluster.users import (
 from wavetank.model.controllers.autoscaling.metrics import (
     LOAD_ANNOTATION_PREFIX,
     external_metric_names,
+    workload_metric_names,
 )
 from wavetank.model.evolve import evolve
 from wavetank.report.explanation.autoscalers import autoscaler_of
@@ -340,7 +341,9 @@ class Kubectl:
             self._execution, edit, **{"has_generated_nodes": True} if is_guessed else {}
         )
         if scaler := autoscaler_of(self._plane, f"{kind} {key}"):
-            names = [LOAD_ANNOTATION_PREFIX + each for each in external_metric_names(scaler)]
+            of_workload = workload_metric_names(scaler)  # these win over an external namesake
+            others = (each for each in external_metric_names(scaler) if each not in of_workload)
+            names = [LOAD_ANNOTATION_PREFIX + each for each in others]
             if external := {name: loads[name] for name in names if name in loads}:
                 body = {"metadata": {"annotations": external}}
                 edit = ObjectPatch(scaler.kind, key_of(scaler), body)
