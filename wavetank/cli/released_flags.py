@@ -134,12 +134,17 @@ _ADDED_IN_SIXTH = {  # 383a31e5
 _SIXTH = {name: f"{(_FOURTH | _FIFTH)[name]} {added}" for name, added in _ADDED_IN_SIXTH.items()}
 _SEVENTH = {"check": f"{_SIXTH['check']} no-patch"}  # 4861262d
 _NINTH = {"check": f"{_SEVENTH['check']} quick"}  # a61295ca
+_UP_TO_NINTH = _THIRD | _FOURTH | _FIFTH | _SIXTH | _NINTH
+_ELEVENTH = {  # 0.10.0
+    name: f"{_UP_TO_NINTH[name]} kube-version api-versions"
+    for name in ("check", "feasible", "hunt", "serve", "show", "whatif")
+}
 
 
 def released_flag(command: str, prefix: str) -> str | None:
     """Return the flag that ``prefix`` abbreviated in an earlier release of ``command``, if any."""
     # Later releases kept the meanings of earlier ones.
-    for release in (_SECOND, _FIRST, _THIRD, _FOURTH, _FIFTH, _SIXTH, _SEVENTH, _NINTH):
+    for release in (_SECOND, _FIRST, _THIRD, _FOURTH, _FIFTH, _SIXTH, _SEVENTH, _NINTH, _ELEVENTH):
         flags = (f"--{name}" for name in ("help", *release.get(command, "").split()))
         matches = [flag for flag in flags if flag.startswith(prefix)]
         if len(matches) == 1:
