@@ -1,4 +1,4 @@
-"""Configurations, time limits and metadata mean what they meant in 0.8.0."""
+"""Configurations, names, time limits and metadata mean what they meant in earlier releases."""
 
 import pytest
 
@@ -18,7 +18,7 @@ from wavetank import (
 )
 from wavetank.core.traces.codec import from_json_data
 from wavetank.model.cluster.present_rules import missing_rules
-from wavetank.stateful import KubeMachine, WeakPassWarning, procedure
+from wavetank.stateful import KubeMachine, RaftMachine, WeakPassWarning, procedure
 
 OF_OLD_TRACE = from_json_data(KubeConfig, {}, "trace", "config")
 
@@ -94,3 +94,30 @@ def test_a_loop_in_which_only_delays_pass_ends(monkeypatch):
 
     with pytest.raises(AssertionError, match="never finishes"):
         run_test(Spin)
+
+
+@pytest.mark.slow
+def test_a_condition_may_let_time_pass_beyond_the_wait(tank_simulation):
+    group = tank_simulation(machine=RaftMachine)
+
+    def keeps_leader():
+        leader = group.state.leader()
+        group.run_for(3)
+        return group.state.leader() == leader
+
+    assert group.run_until(keeps_leader, within=2)
+
+
+@pytest.mark.slow
+def test_labels_that_resemble_newer_options_only_warn():
+    class Labelled(KubeMachine):
+        start_converged = True
+        max_disturbances = 0
+        kube_version = "latest"
+        app_versions = ("v1", "v2")
+
+    with pytest.warns(WeakPassWarning) as caught:
+        run_test(Labelled)
+    messages = " ".join(str(each.message) for each in caught)
+    assert "has no effect as an option: expected a version such as 1.37" in messages
+    assert "is not an option; did you mean" in messages
