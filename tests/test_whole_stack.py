@@ -14,7 +14,8 @@ from wavetank.stateful import FullMachine, within_seconds
 
 
 class WholeStack(FullMachine):
-    control_plane = ControlPlaneConfig(hosts=3)
+    # With open connections, kubelets stay with a host that is cut off, and their nodes are lost.
+    control_plane = ControlPlaneConfig(hosts=3, closes_connections=True)
     start_converged = True
     faults = {"crash_host": 1, "cut_host": 1}
     user_operations = ["delete_pod"]
