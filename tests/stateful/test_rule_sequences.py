@@ -139,3 +139,25 @@ def test_values_in_a_bundle_shrink():
 
     with pytest.raises(AssertionError, match="3000 in all"):
         run(Sizes, max_examples=30, derandomize=True)
+
+
+@pytest.mark.parametrize("base", [RaftMachine, EtcdMachine])
+def test_no_rule_gets_a_value_that_the_filter_of_its_bundle_forbids(base):
+    used = []
+
+    class Filtered(base):
+        built_in_rules = False
+        numbers = Bundle("numbers")
+
+        @rule(target=numbers, number=st.integers(0, 1000))
+        def add(self, number):
+            return number
+
+        @rule(number=numbers.filter(lambda number: number > 50))
+        def use(self, number):
+            used.append(number)
+            assert 50 < number <= 100
+
+    with pytest.raises(AssertionError):
+        run(seed(1)(Filtered), max_examples=30, stateful_step_count=10)
+    assert min(used) > 50

@@ -14,7 +14,7 @@ from wavetank.stateful.execution.scripts import (
     RuleInvocation,
     ShrinkAttempt,
 )
-from wavetank.stateful.support.strategy_values import simplest_value
+from wavetank.stateful.support.strategy_values import is_plain_bundle, simplest_value
 
 ScriptEntries = tuple[Action | RuleInvocation, ...]
 
@@ -57,7 +57,7 @@ def _with_bundle_positions(
     executed = repr(entries)
     for position, call in enumerate(entries):
         arguments = rules[call.rule].arguments if isinstance(call, RuleInvocation) else {}
-        for name in (name for name, each in arguments.items() if isinstance(each, Bundle)):
+        for name in (name for name, each in arguments.items() if is_plain_bundle(each)):
             candidates = (
                 _with_argument(entries, position, name, BundlePosition(index))
                 for index in range(MAX_BUNDLE_POSITIONS)

@@ -33,7 +33,7 @@ from wavetank.stateful.options.named_parts import names_in_code
 from wavetank.stateful.phases.context import MachineTest, running
 from wavetank.stateful.support.overhead import exclude_from_deadline, reset_hypothesis_targets
 from wavetank.stateful.support.pass_warnings import is_plain_test
-from wavetank.stateful.support.strategy_values import choose_example
+from wavetank.stateful.support.strategy_values import choose_example, is_plain_bundle
 from wavetank.stateful.support.uses import Use
 
 if TYPE_CHECKING:
@@ -98,8 +98,10 @@ class _TrialData:
         self._random = Random(0)
 
     def draw(self, strategy: st.SearchStrategy[Any], label: Any = None) -> Any:
-        if isinstance(strategy, Bundle):
+        if is_plain_bundle(strategy):
             return self._choose(self.bundles.get(strategy.name, ()))
+        if isinstance(strategy, Bundle):
+            raise InvalidScript("only Hypothesis applies a Bundle's filter or map")
         if type(strategy) is type(st.data()):
             return self
         return copy_containers(choose_example(strategy, self._choose))

@@ -11,12 +11,13 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import lru_cache
 from queue import SimpleQueue
 from random import Random
-from typing import Any
+from typing import Any, TypeGuard
 
 from hypothesis import HealthCheck, Phase, Verbosity, find, settings
 from hypothesis import strategies as st
 from hypothesis.control import current_build_context
 from hypothesis.errors import HypothesisException
+from hypothesis.stateful import Bundle
 
 from wavetank.model.identity_cache import IdentityKey
 from wavetank.stateful.support.overhead import skip_random_registration, skip_wavetank_constant_scan
@@ -34,6 +35,11 @@ def sampled_from_values(strategy: Any) -> Sequence[Any] | None:
     values = getattr(strategy, "elements", None)
     is_plain = getattr(strategy, "_transformations", None) == ()
     return values if is_plain and isinstance(values, tuple | list | range) else None
+
+
+def is_plain_bundle(strategy: object) -> TypeGuard[Bundle[Any]]:
+    """Return whether a strategy may draw each value of a Bundle, without a filter or a map."""
+    return isinstance(strategy, Bundle) and not getattr(strategy, "_transformations", ())
 
 
 def choose_example(strategy: st.SearchStrategy[Any], choose: Callable[[Sequence[Any]], Any]) -> Any:
