@@ -40,7 +40,7 @@ def test_test_data_is_listed_once_with_a_count(top):
 
 
 @pytest.mark.parametrize(
-    "folder", ["overlays/test", "overlays/e2e", "a/envs/tests/b", "invalidation", "contests"]
+    "folder", ["overlays/test", "overlays/e2e", "a/env/tests/b", "invalidation", "contests"]
 )
 def test_a_similar_name_is_no_test_data(folder):
     assert "default/other" in deployments(read(SHIPPED | {f"{folder}/a.yaml": OTHER}))
