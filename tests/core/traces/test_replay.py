@@ -76,7 +76,11 @@ def test_an_edit_is_not_taken_for_a_repair(trace: Trace) -> None:
     saved = json.loads(dump_trace(with_lost_step(trace)))
     reformatted = load_trace(json.dumps(saved, sort_keys=True), "trace")
     assert replay(reformatted).outcome == "holds"
-    assert replay(evolve(reformatted, actions=reformatted.actions[::-1])).outcome == "not_enabled"
+    edited = evolve(reformatted, actions=reformatted.actions[::-1])
+    assert replay(edited).outcome == "not_enabled"
+    assert replay(load_trace(dump_trace(edited), "trace")).outcome == "not_enabled"
+    assert not reformatted.with_equivalent_inputs(actions=edited.actions).is_edited
+    assert edited.with_equivalent_inputs(actions=edited.actions).is_edited
     saved["actions"].reverse()
     assert replay(load_trace(json.dumps(saved), "trace")).outcome == "not_enabled"
 

@@ -174,7 +174,7 @@ class _Redaction:
         config = with_cluster_config(self.in_value(trace.config), template_hashes=hashes)
         actions = tuple(self._in_action(each, config) for each in trace.actions)
         loop = tuple(self._in_action(each, config) for each in trace.loop)
-        return evolve(trace, config=config, actions=actions, loop=loop, read_inputs=None)
+        return trace.with_equivalent_inputs(config=config, actions=actions, loop=loop)
 
     def _in_action(self, action: Any, hidden_config: Any) -> Any:
         hidden = self.in_value(without_summary(action))

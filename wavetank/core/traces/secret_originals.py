@@ -40,7 +40,7 @@ def with_original_steps(trace: Trace, run: Run[Any]) -> Trace:
             action = evolve(action, **{field.name: original})
         return action
 
-    return evolve(trace, actions=tuple(map(restore, trace.actions)))
+    return trace.with_equivalent_inputs(actions=tuple(map(restore, trace.actions)))
 
 
 def _strings_in(data: Any, path: tuple[object, ...] = ()) -> Iterator[tuple[object, str]]:

@@ -189,6 +189,10 @@ class Trace:
         release = self.made_by.get("wavetank", "")
         return "" if release == __version__ else release
 
+    def with_equivalent_inputs(self, **changes: Any) -> Trace:
+        """Return it with changes that count as no edit, such as placeholders for secret values."""
+        return evolve(self, **changes, read_inputs=() if self.is_edited else None)
+
     @property
     def is_edited(self) -> bool:
         """Whether its inputs are known to differ from those with which it was saved."""

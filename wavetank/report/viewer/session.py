@@ -337,6 +337,6 @@ class InteractiveSession:
             taken = (each for each in trace.actions if not isinstance(each, SkippedStep))
             trace = evolve(trace, actions=tuple(taken))
             digests = state_digests(self.timeline.model, trace.config, trace.actions)
-            trace = evolve(trace, digests=digests)
+            trace = evolve(trace, digests=digests, read_inputs=None)
         path = save_trace(trace, self._folder)
         return {"message": f"Saved {format_count(len(trace.actions), 'step')} as {path}"}
