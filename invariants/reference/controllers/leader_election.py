@@ -35,7 +35,7 @@ from wavetank.model.cluster.leadership import (
     is_leader_election_enabled,
     leaders,
 )
-from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.cluster.observed import ABANDONED_WRITER_SUFFIX, ApiEvent
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.grouping import group_by
 from wavetank.model.interface import Action
@@ -184,12 +184,13 @@ def deposed_leader_never_writes(
         component = seen.key.removeprefix(f"{LEADER_LEASE_NAMESPACE}/")
         holder = seen.obj.spec.holder_identity.rpartition("_")[0]
         return LeaseHolders(deposed.holders.set(component, holder), deposed.writes)
-    holder = deposed.holders.get(component_name_of(ProcessName(seen.by)), "")
-    if holder in ("", seen.by):
+    writer = ProcessName(seen.by.removesuffix(ABANDONED_WRITER_SUFFIX))
+    holder = deposed.holders.get(component_name_of(writer), "")
+    if holder in ("", writer):
         return deposed
     deposed = LeaseHolders(deposed.holders, deposed.writes + 1)
     yield with_subject(
-        component_name_of(ProcessName(seen.by)),
+        component_name_of(writer),
         f"{seen.sentence()}, although {holder} now holds the leader Lease (writes by a former "
         f"leader so far: {deposed.writes})",
     )

@@ -27,7 +27,7 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.failures import Crash
 from wavetank.model.cluster.leadership import Campaign, StopLeader, leaders
-from wavetank.model.cluster.observed import ApiEvent, StoppedLeading
+from wavetank.model.cluster.observed import ABANDONED_WRITER_SUFFIX, ApiEvent, StoppedLeading
 from wavetank.model.cluster.process_actions import CatchUp, Reconcile
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
@@ -175,3 +175,6 @@ def test_writes_of_a_deposed_leader_are_counted() -> None:
         f"{SECOND} now holds the leader Lease (writes by a former leader so far: 2)"
     )
     assert list(deposed_leader_never_writes(deposed, evolve(write, by=SECOND))) == []
+    for writer, is_deposed in ((write.by, True), (SECOND, False)):
+        timed_out = evolve(write, by=writer + ABANDONED_WRITER_SUFFIX)
+        assert any(deposed_leader_never_writes(deposed, timed_out)) == is_deposed
