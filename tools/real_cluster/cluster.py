@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 import secrets
 from collections.abc import Callable
 from contextlib import ExitStack
@@ -48,8 +47,14 @@ _RECORDER_FLAGS = (
 )
 """With these, the recorders keep the API server from making writes of its own."""
 
-_LOST_LEASE = re.compile(rb"leaderelection lost", re.IGNORECASE)
-"""What the controller manager and the scheduler log before they exit."""
+
+def has_lost_lease(log: bytes) -> bool:
+    """Return whether a manager has lost the Lease of its latest campaign.
+
+    Any number of lines from its controllers can follow that message.
+    """
+    campaign = log.lower().rpartition(b"attempting to acquire leader lease")[2]
+    return b"leaderelection lost" in campaign
 
 
 class RealCluster:
@@ -153,8 +158,9 @@ class RealCluster:
     def check_running(self) -> None:
         """Raise an error with the log of any program that has exited by itself."""
         for each in (self.api_server, *self.processes.values()):
-            self._restart_former_leader(each)
-            each.check_running()
+            if each.exit_code is not None:
+                self._restart_former_leader(each)
+                each.check_running()
 
     def _start_component(self, name: str, *flags: str) -> None:
         flags = (f"--kubeconfig={self.kubeconfig}", "--leader-elect=true", *flags)
@@ -165,7 +171,7 @@ class RealCluster:
     def _restart_former_leader(self, process: Process) -> None:
         """Restart a manager that has lost its Lease and exited, as its kubelet would."""
         with self._restart_lock:
-            if process.exit_code is not None and _LOST_LEASE.search(process.log_from(0)[-2000:]):
+            if process.exit_code is not None and has_lost_lease(process.log_from(0)):
                 process.kill()
                 process.start()
 
