@@ -22,20 +22,23 @@ class Scheduler(KubeMachine):
     @rule(name=consumes(Bundle("names")))
     def delete(self, name):
         self.kubectl.delete(f"pod/{name}")
-        self.schedule()
+        self.schedule(after_deletion=True)
 
     def pending(self):
         return {pod.metadata.name for pod in self.state.objects("Pod") if not pod.spec.node_name}
 
-    def schedule(self):
-        while (waiting := self.pending()) and self.run_until(lambda: self.pending() != waiting, 11):
-            bound = [self.state.get("Pod", name) for name in waiting - self.pending()]
+    def schedule(self, wait=11, *, after_deletion=False):
+        while (names := self.pending()) and self.run_until(lambda: self.pending() != names, wait):
+            bound = [self.state.get("Pod", name) for name in names - self.pending()]
             bound.sort(key=lambda pod: int(pod.metadata.resource_version))
             for index, pod in enumerate(bound):  # each is judged without those that came later
                 why = f"{pod.metadata.name} does not fit on {pod.spec.node_name}"
                 assert pod_fits(self.state, pod, without=bound[index + 1 :]), self.z3_says(why)
-        fitting = [name for name in waiting if pod_fits(self.state, self.state.get("Pod", name))]
-        assert not fitting, self.z3_says(f"{min(fitting)} fits, but stays Pending")
+        for name in sorted(names):
+            if name in self.pending() and pod_fits(self.state, pod := self.state.get("Pod", name)):
+                may_wait = after_deletion and pod.spec.affinity and pod.spec.affinity.pod_affinity
+                assert may_wait, self.z3_says(f"{name} fits, but stays Pending")
+                self.schedule(wait=330)  # Kubernetes does not requeue it when its last peer leaves
 
     def z3_says(self, verdict):
         return "\n".join([f"z3: {verdict}", *map(describe, self.state.objects("Node"))])

@@ -59,6 +59,17 @@ def test_two_pods_that_one_deletion_lets_bind_are_no_false_alarm(tank_simulation
     assert not machine.pending()
 
 
+def test_a_pod_whose_last_peer_leaves_may_wait_for_the_periodic_retry(tank_simulation):
+    config = ClusterDraft(nodes=numbered_nodes("ab")).to_config()
+    machine = tank_simulation(machine=type("Fixed", (Scheduler,), {"config": config}))
+    machine.create(pod("peer", "", nodeSelector={"kubernetes.io/hostname": "n1"}))
+    machine.create(pod("web", "near host", nodeSelector={"kubernetes.io/hostname": "n2"}))
+    assert machine.pending() == {"web"}
+    start = machine.state.clock
+    machine.delete("peer")
+    assert not machine.pending() and machine.state.clock > start + 280
+
+
 def test_a_pod_does_not_fit_on_full_nodes():
     state = cluster(pod("a", "memory", "n1"), pod("b", "memory", "n2"))
     assert not pod_fits(state, manifest_to_object(pod("c", "memory")))
