@@ -18,7 +18,8 @@ SEVENTH = Release("4861262d")
 EIGHTH = Release("1f541766")
 NINTH = Release("a61295ca")
 TENTH = Release("a1107de3")
-RELEASES = (FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH, EIGHTH, NINTH, TENTH)
+ELEVENTH = Release("333265e6")
+RELEASES = (FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH, EIGHTH, NINTH, TENTH, ELEVENTH)
 
 NINTH_SUPPLEMENT = Release("e31bbfa68")
 """A further example database and corpus of 0.8.0. It has no other fixtures."""
