@@ -57,7 +57,8 @@ def test_308_pod_liveness_probe_using_http_endpoint_restart(start):
 def test_311_pod_liveness_probe_using_http_endpoint_multiple_restarts_slow(start):
     """Each failure of the liveness probe adds one to the restart count."""
     cluster = start_with_liveness_probe(start, HANGING, HTTP)
-    for count in range(6):
+    cluster.wait_for(WEB, RESTARTS, 0)
+    for count in range(1, 6):
         before = cluster.get(WEB)[RESTARTS]
         cluster.wait(lambda _, before=before: cluster.get(WEB)[RESTARTS] != before, within=240)
         assert cluster.get(WEB)[RESTARTS] == count
