@@ -6,6 +6,7 @@ import pytest
 from attrs import evolve
 
 from wavetank.invariants.kube.controllers.leader_election import (
+    lease_taken_over_only_after_expiry,
     lease_transitions_increment_on_new_holder,
 )
 from wavetank.invariants.reference.controllers.leader_election import (
@@ -178,3 +179,21 @@ def test_writes_of_a_deposed_leader_are_counted() -> None:
     for writer, is_deposed in ((write.by, True), (SECOND, False)):
         timed_out = evolve(write, by=writer + ABANDONED_WRITER_SUFFIX)
         assert any(deposed_leader_never_writes(deposed, timed_out)) == is_deposed
+
+
+@pytest.mark.parametrize("suffix", ["", ABANDONED_WRITER_SUFFIX])
+def test_a_write_of_a_lease_is_judged_alike_after_its_timeout(suffix) -> None:
+    lease = next(each for each in SETTLED.objects("Lease") if each.metadata.name == FIRST)
+    key, now = f"{lease.metadata.namespace}/{FIRST}", lease.metadata.creation_timestamp
+
+    def is_reported(writer, holder):
+        old = evolve(lease, spec=evolve(lease.spec, holder_identity=f"{SECOND}_1"))
+        new = evolve(lease, spec=evolve(lease.spec, holder_identity=holder))
+        seen = ApiEvent(
+            "updated", "Lease", key, "u", 9, writer + suffix, new, old, Update(new), now
+        )
+        return any(lease_taken_over_only_after_expiry(FrozenMap(), seen))
+
+    assert not is_reported(SECOND, "")
+    assert is_reported(FIRST, "")
+    assert is_reported(FIRST, f"{FIRST}_1")
