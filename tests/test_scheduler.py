@@ -4,6 +4,7 @@ from hypothesis.stateful import Bundle, consumes, precondition, rule
 
 from wavetank import pod_fits, strategies
 from wavetank.model.api.quantity import format_resource_quantity
+from wavetank.model.api.selectors import matches
 from wavetank.stateful import KubeMachine
 
 
@@ -34,11 +35,17 @@ class Scheduler(KubeMachine):
             for index, pod in enumerate(bound):  # each is judged without those that came later
                 why = f"{pod.metadata.name} does not fit on {pod.spec.node_name}"
                 assert pod_fits(self.state, pod, without=bound[index + 1 :]), self.z3_says(why)
-        for name in sorted(names):
-            if name in self.pending() and pod_fits(self.state, pod := self.state.get("Pod", name)):
-                may_wait = after_deletion and pod.spec.affinity and pod.spec.affinity.pod_affinity
-                assert may_wait, self.z3_says(f"{name} fits, but stays Pending")
-                self.schedule(wait=330)  # Kubernetes does not requeue it when its last peer leaves
+        fitting = [name for name in names if pod_fits(self.state, self.state.get("Pod", name))]
+        stuck = [name for name in fitting if not (after_deletion and self.has_lost_peers(name))]
+        assert not stuck, self.z3_says(f"{min(stuck)} fits, but stays Pending")
+        if fitting:  # Kubernetes does not requeue a pod when the last one that attracts it leaves
+            self.schedule(wait=330)
+
+    def has_lost_peers(self, name):
+        affinity = self.state.get("Pod", name).spec.affinity
+        bound = [pod.metadata.labels for pod in self.state.objects("Pod") if pod.spec.node_name]
+        terms = affinity.pod if affinity else ()
+        return terms and not any(all(matches(t.label_selector, e) for t in terms) for e in bound)
 
     def z3_says(self, verdict):
         return "\n".join([f"z3: {verdict}", *map(describe, self.state.objects("Node"))])

@@ -8,6 +8,7 @@ from wavetank import pod_fits, strategies
 from wavetank.core.defects.source_edit import SourceEdit, apply_edits
 from wavetank.core.support.errors import BadInput
 from wavetank.model.assembled.kube import KUBE
+from wavetank.model.scheduler import queueing_hints
 from wavetank.search.generation.competing_pods import PLACEMENT_RULES
 from wavetank.search.generation.draft import ClusterDraft, build_manifest, manifest_to_object
 from wavetank.search.generation.nodes import numbered_nodes
@@ -68,6 +69,18 @@ def test_a_pod_whose_last_peer_leaves_may_wait_for_the_periodic_retry(tank_simul
     start = machine.state.clock
     machine.delete("peer")
     assert not machine.pending() and machine.state.clock > start + 280
+
+
+def test_a_pod_that_still_has_a_peer_may_not_wait(tank_simulation, monkeypatch):
+    monkeypatch.setattr(queueing_hints, "_has_matching_pod_changed", lambda *_: False)
+    config = ClusterDraft(nodes=numbered_nodes("ab")).to_config()
+    machine = tank_simulation(machine=type("Fixed", (Scheduler,), {"config": config}))
+    blocker = pod("blocker", "away host", "n1")
+    blocker["metadata"]["labels"] = {"app": "db"}
+    for each in (pod("peer", "", "n1"), blocker, pod("web", "near host")):
+        machine.create(each)
+    with pytest.raises(AssertionError, match="web fits, but stays Pending"):
+        machine.delete("blocker")
 
 
 def test_a_pod_does_not_fit_on_full_nodes():
