@@ -6,9 +6,10 @@ import pytest
 from hypothesis import Phase, assume, reproduce_failure, seed, settings
 from hypothesis import strategies as st
 from hypothesis.database import InMemoryExampleDatabase
-from hypothesis.stateful import Bundle, precondition, rule
+from hypothesis.stateful import Bundle, consumes, precondition, rule
 
 from wavetank.stateful import EtcdMachine, FullMachine, KubeMachine, RaftMachine, procedure
+from wavetank.stateful.execution.scripts import MachineScript, RuleInvocation
 from wavetank.stateful.passes.statistics import pop_totals
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("no_shipped_traces")]
@@ -161,3 +162,22 @@ def test_no_rule_gets_a_value_that_the_filter_of_its_bundle_forbids(base):
     with pytest.raises(AssertionError):
         run(seed(1)(Filtered), max_examples=30, stateful_step_count=10)
     assert min(used) > 50
+
+
+def test_a_replay_applies_the_filter_and_the_map_of_a_bundle():
+    class Mapped(RaftMachine):
+        numbers = Bundle("numbers")
+
+        @rule(target=numbers, number=st.integers())
+        def add(self, number):
+            return number
+
+        @rule(key=consumes(numbers).filter(lambda number: number > 1).map("k{}".format))
+        def use(self, key):
+            assert key != "k3"
+
+    adds = [RuleInvocation("add", {"number": each}) for each in (1, 2, 3)]
+    uses = [RuleInvocation("use", {"key": each}) for each in ("k1", "k2", "k2", "k3")]
+    failure, _, skipped = Mapped.replay_script(MachineScript((*adds, *uses)))
+    assert failure is not None
+    assert skipped == [uses[0], uses[2]]

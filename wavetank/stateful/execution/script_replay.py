@@ -36,7 +36,11 @@ from wavetank.stateful.execution.scripts import (
 from wavetank.stateful.options.definitions import MachineKind, definitions_of
 from wavetank.stateful.support.overhead import reset_hypothesis_targets
 from wavetank.stateful.support.pass_warnings import holds
-from wavetank.stateful.support.strategy_values import choose_example, sampled_from_values
+from wavetank.stateful.support.strategy_values import (
+    bundle_choices,
+    choose_example,
+    sampled_from_values,
+)
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine
@@ -216,9 +220,13 @@ def repeat_call_if_enabled(
     rule = machine._wavetank.definitions.rules[call.rule]
     if set(call.arguments) != set(rule.arguments):
         raise InvalidScript(f"rule {call.rule} now takes other arguments")
-    sources = {name: s for name, s in rule.arguments.items() if isinstance(s, Bundle)}
+    drawable = {
+        name: list(bundle_choices(source, bundles.get(source.name, ())).values())
+        for name, source in rule.arguments.items()
+        if isinstance(source, Bundle)
+    }
     for name, strategy in rule.arguments.items():
-        choices = bundles.get(strategy.name) if name in sources else sampled_from_values(strategy)
+        choices = drawable[name] if name in drawable else sampled_from_values(strategy)
         saved = call.arguments[name]
         if isinstance(saved, BundlePosition) and choices and saved.index < len(choices):
             original = choices[saved.index]
@@ -226,7 +234,7 @@ def repeat_call_if_enabled(
             original = present_choice(saved, choices or ())
         if original is not saved:
             call = evolve(call, arguments={**call.arguments, name: original})
-    if not all(call.arguments[n] in bundles.get(s.name, ()) for n, s in sources.items()):
+    if not all(call.arguments[name] in values for name, values in drawable.items()):
         return False
     if not all(holds(machine, each, machine) for each in rule.preconditions):
         return False
@@ -247,7 +255,9 @@ def call_without_hypothesis(
         # Older releases of Hypothesis have a subclass of Bundle instead of the attribute.
         consumes = getattr(source, "consume", type(source).__name__ == "BundleConsumer")
         if isinstance(source, Bundle) and consumes:
-            bundles[source.name].remove(call.arguments[name])
+            choices = bundle_choices(source, bundles[source.name])
+            drawn = list(choices.values()).index(call.arguments[name])
+            del bundles[source.name][list(choices)[drawn]]
     result = execution.call_rule(call, rule.function, arguments)
     is_multiple = type(result).__name__ == "MultipleResults"
     for target in rule.targets:

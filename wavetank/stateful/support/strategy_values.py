@@ -42,6 +42,17 @@ def is_plain_bundle(strategy: object) -> TypeGuard[Bundle[Any]]:
     return isinstance(strategy, Bundle) and not getattr(strategy, "_transformations", ())
 
 
+def bundle_choices(bundle: Bundle[Any], values: Sequence[Any]) -> dict[int, Any]:
+    """Return what a Bundle of ``values`` can draw after its filters and maps, by position."""
+    choices = dict(enumerate(values))
+    for kind, function, *_ in getattr(bundle, "_transformations", ()):
+        if kind == "map":
+            choices = {position: function(each) for position, each in choices.items()}
+        else:
+            choices = {position: each for position, each in choices.items() if function(each)}
+    return choices
+
+
 def choose_example(strategy: st.SearchStrategy[Any], choose: Callable[[Sequence[Any]], Any]) -> Any:
     """Return the one that ``choose`` picks of a few distinct values, the simplest first.
 
