@@ -55,7 +55,7 @@ def with_lost_step(trace: Trace, **changes) -> Trace:
     """Return a trace of the clean model whose second step was possible when it was saved."""
     digests = (*trace.digests[:2], "0" * 16)
     fields = {"actions": (trace.actions[0], Apply(1)), "digests": digests, "defect": None}
-    return evolve(trace, **fields | changes)
+    return evolve(trace, **fields | changes, read_inputs=None)
 
 
 def test_a_step_that_a_repair_has_removed_is_skipped(trace: Trace) -> None:
@@ -82,6 +82,19 @@ def test_an_edit_is_not_taken_for_a_repair(trace: Trace) -> None:
     assert not reformatted.with_equivalent_inputs(actions=edited.actions).is_edited
     assert edited.with_equivalent_inputs(actions=edited.actions).is_edited
     saved["actions"].reverse()
+    assert replay(load_trace(json.dumps(saved), "trace")).outcome == "not_enabled"
+
+
+def test_an_edit_of_a_new_trace_is_noticed(trace: Trace) -> None:
+    assert not trace.is_edited
+    assert evolve(trace, actions=trace.actions[1:]).is_edited
+
+
+@pytest.mark.parametrize(
+    "changes", [{"checksum": ""}, {"checksum": "edited", "made_by": {"wavetank": "0.9.9"}}]
+)
+def test_neither_another_release_nor_a_lost_checksum_hides_an_edit(trace: Trace, changes) -> None:
+    saved = json.loads(dump_trace(with_lost_step(trace))) | changes
     assert replay(load_trace(json.dumps(saved), "trace")).outcome == "not_enabled"
 
 

@@ -67,9 +67,8 @@ def build_trace(
     if not digested:
         return trace
     digests = state_digests(run.model, trace.config, trace.actions)
-    return evolve(
-        trace, digests=digests, objects_read=_objects_read_by_invariant(run, finding.invariant)
-    )
+    objects_read = _objects_read_by_invariant(run, finding.invariant)
+    return evolve(trace, digests=digests, objects_read=objects_read, read_inputs=trace.inputs)
 
 
 def _objects_read_by_invariant(run: Run[Any], invariant: Invariant) -> tuple[str, ...]:

@@ -336,7 +336,8 @@ def _replay(trace: Trace, *, only: bool) -> ReplayResult:
     result = _classify_findings(trace, run.findings, len(run.actions) + len(skipped), drifted)
     if skipped and not run.findings:
         step, why = min(skipped.items())
-        is_explained = trace.earlier_release or may_lose_steps_to_repair(trace)
+        may_be_corrected = trace.earlier_release and not trace.has_wrong_checksum
+        is_explained = may_be_corrected or may_lose_steps_to_repair(trace)
         if not is_explained or why_nothing_is_tested(model, trace.actions, run.actions):
             result = ReplayResult("not_enabled", step, why, drifted=drifted)
     return attrs.evolve(result, skipped=tuple(skipped))

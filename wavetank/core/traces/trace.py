@@ -151,8 +151,8 @@ class Trace:
     - ``objects_read``: the objects that a user's invariant read when it failed, such as
       ``Pod default/web-1``.
     - ``explanation``: the sections that every report of the failure begins with, the cause first.
-    - ``read_inputs``: ``(defect, config, actions)`` as a file had them, ``()`` if they do not match
-      its checksum, or None. It is not saved.
+    - ``read_inputs``: its ``inputs`` as a file or a run had them, ``()`` if they do not match the
+      file's checksum, or None. It is not saved.
     """
 
     model: str
@@ -191,12 +191,23 @@ class Trace:
 
     def with_equivalent_inputs(self, **changes: Any) -> Trace:
         """Return it with changes that count as no edit, such as placeholders for secret values."""
-        return evolve(self, **changes, read_inputs=() if self.is_edited else None)
+        changed = evolve(self, **changes)
+        return changed if self.is_edited else evolve(changed, read_inputs=changed.inputs)
+
+    @property
+    def inputs(self) -> tuple[object, ...]:
+        """Its defect, configuration and actions."""
+        return self.defect, self.config, self.actions
 
     @property
     def is_edited(self) -> bool:
-        """Whether its inputs are known to differ from those with which it was saved."""
-        return self.read_inputs not in (None, (self.defect, self.config, self.actions))
+        """Whether its inputs are known to differ from those with which it was made."""
+        return self.read_inputs not in (None, self.inputs)
+
+    @property
+    def has_wrong_checksum(self) -> bool:
+        """Whether it was read from a file that holds an edit."""
+        return self.read_inputs == ()
 
     @property
     def is_own_check(self) -> bool:

@@ -60,7 +60,8 @@ def migrate_trace(parts: JsonFields, load: Callable[[JsonFields], Trace], where:
     elif model == "full":
         config = config | {"kube": _migrate_config(config.get("kube", {}), where, "$.config.kube")}
     else:
-        return load(parts)
+        trace = load(parts)
+        return evolve(trace, read_inputs=trace.inputs)  # that format has no checksum
     actions, resolvers, nodes = [], {}, {}
     for step, item in enumerate(parts["actions"]):
         is_action = isinstance(item, dict) and isinstance(item.get("do"), str)
