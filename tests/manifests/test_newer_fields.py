@@ -255,6 +255,21 @@ def test_a_field_of_a_driver_matters_only_with_volumes(tmp_path, has_volume):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("has_volume", [False, True])
+def test_a_field_of_the_old_cluster_matters_if_a_new_workload_needs_it(tmp_path, has_volume):
+    driver = ON_BY_DEFAULT["driver"] | {"metadata": {"name": "ebs", "uid": "ebs"}}
+    volumes = [{"name": "v", "csi": {"driver": "ebs"}}] if has_volume else []
+    labels, spec = {"app": "db"}, {"containers": [{"name": "db", "image": "db:1"}]}
+    template = {"metadata": {"labels": labels}, "spec": spec | {"volumes": volumes}}
+    added = {"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "db"}}
+    added["spec"] = {"selector": {"matchLabels": labels}, "template": template}
+    new = tmp_path / "new.json"
+    new.write_text(json.dumps(added))
+    flags = f"--from={write(tmp_path, more=[driver])}", "--quick", "--no-save", "--no-questions"
+    assert main(["check", str(new), *flags]) == (3 if has_volume else 0)
+
+
+@pytest.mark.slow
 def test_a_claim_is_an_error_only_if_a_field_can_change_it(tmp_path):
     unknown_strategy = "other deployment", "spec.strategy", {"type": "InPlace"}
     path = write(tmp_path, *in_pods_of("web", *HARMLESS["defaultUser"]), unknown_strategy)

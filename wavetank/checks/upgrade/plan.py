@@ -23,10 +23,12 @@ from wavetank.manifests.adapters.translation import with_adapted_objects
 from wavetank.manifests.dump import read_dump
 from wavetank.manifests.helm_order import hook_position, kind_rank
 from wavetank.manifests.inventory.initial_objects import HELM_HOOK, is_initial_object
+from wavetank.manifests.inventory.unread_objects import gaps_concerning
 from wavetank.manifests.inventory.workloads import kind_and_key_of, representative_pod
 from wavetank.manifests.located_yaml import SourceLocation
 from wavetank.manifests.ordering import in_canonical_order
 from wavetank.manifests.resource import Resource
+from wavetank.manifests.unread import UnreadInput
 from wavetank.model.api.meta import controller_of
 from wavetank.model.api.object_codec import encode_object
 from wavetank.model.api.volume_attachment import pod_claim_keys
@@ -359,9 +361,18 @@ def with_cluster_context(upgrade: Upgrade) -> Manifests:
     ]
     objects = (*new.objects, *(each.obj for each in context))
     places = (*new.places, *(each.place for each in context))
+    new = evolve(new, unread=(*new.unread, *_unknown_fields_concerning(new, upgrade.old)))
     return in_canonical_order(
         evolve(new, objects=objects, places=places, upgraded_objects=upgrade.old.objects)
     )
+
+
+def _unknown_fields_concerning(new: Manifests, old: Manifests) -> list[UnreadInput]:
+    """Return the old objects' fields that the model lacks, and that may affect a new workload."""
+    fields = evolve(new, unread=tuple(each for each in old.unread if each.newer_field))
+    workloads = filter(representative_pod, new.objects) if fields.unread else ()
+    needed = {id(gap) for each in workloads for gap in gaps_concerning(fields, each)}
+    return [each for each in fields.unread if id(each) in needed]
 
 
 def step_before_recreate(tool: str) -> str:
