@@ -10,7 +10,7 @@ from wavetank.core.support.errors import BadInput
 from wavetank.report.hunt_summary import format_hunt_coverage, hunt_coverage_to_json
 from wavetank.search import shipped_runs
 from wavetank.search.hunts.request import HuntRequest
-from wavetank.stateful import EtcdMachine, RaftMachine
+from wavetank.stateful import EtcdMachine, RaftMachine, WeakPassWarning
 from wavetank.stateful.passes.statistics import pop_totals
 
 pytestmark = pytest.mark.slow
@@ -111,10 +111,16 @@ def test_without_built_in_rules_only_the_own_ones_take_steps():
     assert "no walk, because built_in_rules is False" in "".join(pop_totals()[-1].describe())
 
 
-@pytest.mark.parametrize(("value", "error"), [(False, "no rule; add"), ("no", "True or False")])
-def test_a_wrong_built_in_rules_is_reported(value, error):
-    with pytest.raises(BadInput, match=error):
-        short(type("Wrong", (RaftMachine,), {"built_in_rules": value})).runTest()
+def test_a_wrong_built_in_rules_is_reported():
+    with pytest.raises(BadInput, match="True or False"):
+        short(type("Wrong", (RaftMachine,), {"built_in_rules": "no"})).runTest()
+
+
+def test_a_class_without_a_rule_of_its_own_keeps_the_built_in_ones():
+    case = short(type("Labelled", (RaftMachine,), {"built_in_rules": False}))
+    with pytest.warns(WeakPassWarning, match="it would leave no rule"):
+        case.runTest()
+    assert "no walk, because" not in "".join(pop_totals()[-1].describe())
 
 
 def test_a_machine_that_replaces_the_built_in_rules_plays_none():
