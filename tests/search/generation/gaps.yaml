@@ -70,7 +70,8 @@ constant:
     [AzureDiskVolumeSource.kind, CephFSPersistentVolumeSource.path, NodeCondition.message, NodeCondition.reason,
      NodeStatus.addresses, NodeStatus.phase, ObjectReference.fieldPath, ObjectReference.resourceVersion,
      ServiceAccount.secrets]
-  The source names `external` only as a type of load balancer: [ExternalMetricSource.metric]
+  The same line of the controller reads the name of a Resource or Pods metric, which varies:
+    [ContainerResourceMetricSource.name, ExternalMetricSource.metric]
   It decides only the delay that a test assumes for a load balancer: [NodeSpec.providerID, ServiceSpec.loadBalancerClass]
 
 equal: {}
