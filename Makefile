@@ -40,7 +40,7 @@ hunt: $(BASE)  ## Show two outages, find known bugs, and test every model (about
 
 unexport PYTHONDONTWRITEBYTECODE  # or every test process compiles the model again
 
-test: $(READY)  ## Run the quick tests and the saved traces, on all cores (about two minutes)
+test: $(READY)  ## Run the quick tests and the saved traces, on all cores (two to three minutes)
 	$(PYTEST)
 
 test-slow: $(READY)  ## Run the tests marked slow, on all cores
