@@ -76,6 +76,14 @@ def test_a_failure_that_only_the_first_run_has_says_why(machine_with):
         run_test(machine_with(steps))
 
 
+def test_a_run_may_end_before_its_clients_start(machine_with):
+    def steps(self):
+        if self.kubectl.cordon("n1"):
+            self.concurrently(lambda: self.kubectl.cordon("n2"), pause=0)
+
+    assert "repeat itself" not in run_test(machine_with(steps, lost_replies=True))
+
+
 def test_calls_may_depend_on_arguments_draws_and_injections(machine_with):
     def steps(self, node, data):
         if not self.kubectl.cordon(node):

@@ -49,8 +49,9 @@ class DeterminismCheck:
         start = execution.machine._wavetank_factory, config, execution.fair_time
         entries = [each.entry for each in execution.spans]
         injected = tuple(each.inside for each in entries[:-1] if isinstance(each, RuleInvocation))
+        has_clients = log.clients is not None  # such a run names its calls in another way
         try:
-            history = hash((start, injected, *map(_entry_key, entries)))
+            history = hash((start, has_clients, injected, *map(_entry_key, entries)))
         except Exception:  # the user's arguments cannot be compared, so they may differ
             return ""
         for number, call in enumerate(log.records, 1):
@@ -58,7 +59,7 @@ class DeterminismCheck:
             if call.is_interruption:
                 history = hash((history, *call.injected))
                 continue
-            name = method_of(call.name) if log.clients else call.name
+            name = method_of(call.name) if has_clients else call.name
             text = f"{name} on line {call.site[-1].number}" if call.site else name
             if found := self._compare_call(history, number, text):
                 return found
