@@ -86,9 +86,6 @@ def test_each_client_reports_a_lost_request_in_its_own_way(whole_search):
 
 
 @slow
-@pytest.mark.filterwarnings(
-    "ignore::wavetank.stateful.clients.kubectl.kubectl.RejectedRequestWarning"
-)
 @pytest.mark.parametrize("seconds", [{"crash_api_server": 60}, {}])
 def test_a_long_fault_hides_nothing_that_a_short_one_finds(base, seconds):
     class Shop(base):

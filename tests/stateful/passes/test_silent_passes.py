@@ -9,7 +9,7 @@ from tests.stateful.apps import counterexample, deployment, run_test
 from tests.stateful.test_assumptions import PROBE, web
 from wavetank import Deployment, always, sometimes
 from wavetank.core.support.errors import BadInput
-from wavetank.stateful import FullMachine, KubeMachine, RejectedRequestWarning
+from wavetank.stateful import FullMachine, KubeMachine, RejectedRequestWarning, procedure
 from wavetank.stateful.options.cluster_source import describe_cluster_source
 from wavetank.stateful.options.definitions import definitions_of
 from wavetank.stateful.options.machine_options import read_machine_options
@@ -105,6 +105,25 @@ def test_a_machine_whose_requests_are_all_rejected_fails(app):
 
     with pytest.warns(RejectedRequestWarning), pytest.raises(NothingTested, match="immutable"):
         run_test(Rejected)
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("only_singles")
+@pytest.mark.filterwarnings("error::wavetank.stateful.RejectedRequestWarning")
+def test_an_outage_that_the_search_injects_is_no_mistake_in_a_request(app):
+    codes = set()
+
+    class Outage(app(deployment())):
+        faults = {"crash_api_server": 1}
+        max_disturbances = 1
+
+        @procedure
+        def cordon(self):
+            if not self.kubectl.cordon("n1"):
+                codes.add(self.kubectl.last_error.code)
+
+    run_test(Outage)
+    assert 503 in codes
 
 
 @pytest.mark.slow

@@ -30,7 +30,7 @@ from wavetank.model.interface import Action, Observation
 from wavetank.stateful.execution.budgets import allow_extra_operation
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.options.untimed_webhooks import warn_of_untimed_webhooks
-from wavetank.stateful.support.pass_warnings import note_call
+from wavetank.stateful.support.pass_warnings import is_plain_test, note_call
 from wavetank.stateful.support.user_source import users_frame
 
 MAX_REQUESTS_PER_OPERATION = 4
@@ -132,10 +132,11 @@ def _note_rejection(execution: Execution[Any], action: Action, response: Respons
         return
     report_failed_call(REJECTED_CALL, execution.run.state, action, response)
     is_timed = control_plane_of(execution.run.state).infrastructure is not None
-    if is_timed and is_outage_response(response):
+    is_outage = is_outage_response(response)
+    if is_timed and is_outage:
         calls.add_accepted()
         note_call(execution.gaps, "")
-    elif response.code in _RETRYABLE_CODES:
+    elif response.code in _RETRYABLE_CODES or (is_outage and not is_plain_test(execution.machine)):
         calls.add_accepted()
         note_call(execution.gaps, f"a request failed: {message}")
     else:
