@@ -398,6 +398,8 @@ def controller_children_are_deleted_with_parent(
                 continue
             if is_deleting(obj) or obj.metadata.owner_references:
                 continue  # the garbage collector deletes objects with owners
+            if record.is_orphaned:
+                continue  # a user chose to keep it, as with --cascade=orphan
             if (
                 _trial_from_scratch(controller, plane, made).plane.stored_object(
                     record.kind, record.key

@@ -86,6 +86,7 @@ class CreatedObject:
     - ``is_changed``: another writer has since changed its desired state.
     - ``made_for``: the parent's spec as the controller saw it at creation, or None.
     - ``is_lost``: a user has deleted it.
+    - ``is_orphaned``: the garbage collector or a user has removed its last owner reference.
     """
 
     by: ProcessName
@@ -95,6 +96,7 @@ class CreatedObject:
     is_changed: bool = False
     made_for: Any = None
     is_lost: bool = False
+    is_orphaned: bool = False
 
 
 CreatedObjects = FrozenMap[Uid, CreatedObject]
@@ -121,6 +123,9 @@ def belongings(
             seen.uid, CreatedObject(controller.name, seen.kind, seen.key, parent, made_for=spec)
         )
     record = made.get(seen.uid)
+    if record is not None and controller is None and _removes_last_owner(seen):
+        record = evolve(record, is_orphaned=True)
+        made = made.set(seen.uid, record)
     if record is None or record.is_changed or (controller and controller.name == record.by):
         return made
     if seen.writer == KUBECTL and (seen.verb == "deleted" or is_deleting(seen.obj)):
@@ -128,6 +133,12 @@ def belongings(
     if seen.verb == "deleted" or desired_state_of(seen.before) == desired_state_of(seen.obj):
         return made
     return made.set(seen.uid, evolve(record, is_changed=True))
+
+
+def _removes_last_owner(write: ApiEvent) -> bool:
+    if write.verb != "updated":
+        return False
+    return bool(write.before.metadata.owner_references) and not write.obj.metadata.owner_references
 
 
 FinalizerOwners = FrozenMap[str, ProcessName]

@@ -255,3 +255,23 @@ def test_the_summary_says_that_a_claim_has_made_time_fair(run, tmp_path, option)
     result = run(body + ONE_ROOT, flags=["-v"])
     result.assert_outcomes(passed=1)
     assert ("no component stalls" in " ".join(result.stdout.str().split())) == (not option)
+
+
+ORPHANS = """
+    faults = {}
+    user_operations = []
+    hunt_steps = 0
+    max_disturbances = 1
+    vary = ()
+
+    @procedure
+    def delete_only_the_store(self):
+        assert self.kubectl.delete(self.state.get(mine.STORE, "main"), cascade="orphan")
+        self.run_for(10)
+        assert self.state.objects(ConfigMap) and not self.state.objects(mine.STORE)
+"""
+
+
+def test_a_child_that_a_user_orphans_has_not_leaked(run, tmp_path):
+    write_project(tmp_path, "never updates", is_fixed=True)
+    run(ORPHANS).assert_outcomes(passed=1)
