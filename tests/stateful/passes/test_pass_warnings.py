@@ -5,10 +5,11 @@ from textwrap import indent
 
 import pytest
 from hypothesis import settings
-from hypothesis.stateful import rule
+from hypothesis.stateful import initialize, rule
 
-from tests.stateful.apps import BUDGET, deployment
+from tests.stateful.apps import BUDGET, deployment, run_test
 from tests.support.apart import run_pytest_in_fork
+from wavetank.model.cluster.users import Cordon
 from wavetank.stateful import KubeMachine, RaftMachine, WeakPassWarning, requests_succeed
 from wavetank.stateful.support.pass_warnings import warn_if_test_passes
 
@@ -280,3 +281,28 @@ def test_a_subclass_replaces_the_claims_of_a_container():
         claims = [requests_succeed("web")]
 
     assert One.own_names() == {"claims_1", "teardown"}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("limit", [1, 2])
+def test_an_operation_is_possible_although_others_have_used_up_the_limit(limit, recwarn):
+    class Cordons(KubeMachine):
+        start_converged = True
+        faults = {}
+        user_operations = ["cordon", "uncordon"]
+        max_user_operations = limit
+        max_disturbances = 0
+        built_in_rules = False
+
+        @initialize()
+        def use_up_the_limit(self):
+            for node in self.state.nodes[:limit]:
+                assert self.take(Cordon(node))
+
+        @rule()
+        def wait(self):
+            self.run_for(1)
+
+    run_test(Cordons)
+    is_warned = any("uncordon could never happen" in str(each.message) for each in recwarn)
+    assert is_warned == (limit == 1)
