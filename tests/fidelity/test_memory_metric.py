@@ -9,7 +9,8 @@ import json
 import pytest
 
 from tests.fidelity.objects import manifest, workload
-from wavetank import Behaviour
+from wavetank import Behaviour, InvariantViolation
+from wavetank.core.defects.bank import defect_named, put_back
 
 pytestmark = pytest.mark.slow
 
@@ -152,3 +153,19 @@ def test_a_real_autoscaler_is_served_the_same_memory(start):
     }
     assert cluster.kubectl.set_load("web", memory="8")
     assert served() == {"app": {"cpu": "50m", "memory": "4000m"}}
+
+
+@pytest.mark.parametrize("measured", [metric(), metric(container="app")])
+def test_memory_that_is_declared_elsewhere_excuses_no_scale_down(start, measured):
+    other = workload(name="other", replicas=1, pod={"containers": [container("cache")]})
+    sidecars = [container("cache")] if "containerResource" in measured else []
+    with put_back(defect_named("U99514")):  # scales down although a metric is missing
+        cluster = start(
+            web(*sidecars),
+            other,
+            autoscaler(measured, metric("cpu")),
+            behaviours=using(cache="100Mi"),
+        )
+        assert cluster.kubectl.set_load("web", cpu="10m")
+        with pytest.raises(InvariantViolation, match="its metric memory is unavailable"):
+            cluster.run_for(120)

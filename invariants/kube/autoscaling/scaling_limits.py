@@ -11,6 +11,7 @@ from typing import Any
 
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.names import HPA_CONTROLLER
+from wavetank.invariants.kube.oracle.pods import all_containers
 from wavetank.invariants.kube.oracle.public_facts import (
     delivered_objects,
 )
@@ -27,6 +28,7 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.interface import Action
+from wavetank.model.kubelet.declarations import declared_fields
 
 HPA_KIND = HorizontalPodAutoscaler.kind
 HPA_DOCS = "Kubernetes documentation: Horizontal Pod Autoscaling"
@@ -128,10 +130,26 @@ def hpa_scales_within_its_limits(
     yield from check_scaling(before, observed, overtaken, _exceeded_limit_reason)
 
 
-def _declares_memory(plane: ControlPlane) -> bool:
-    """Return whether a ``Behaviour`` states a use of memory, or did so at the start."""
+def _declares_memory(plane: ControlPlane, target: Any, objects: Sequence[Any], name: Any) -> bool:
+    """Return whether a pod of the target declares memory: in the container ``name``, or in any.
+
+    A container that has started keeps its memory, so the declarations of the start count too.
+    """
     tables = (plane.config.behaviours, *(each.behaviours for each in plane.machines.values()))
-    return any(each.memory or each.leaks for table in tables for each in table.values())
+    pods = (
+        each
+        for each in objects
+        if each.kind == Pod.kind and each.metadata.namespace == target.metadata.namespace
+        if selector_matches(target.spec.selector, each.metadata.labels)
+    )
+    declarations = (
+        declared_fields(table, pod, container)
+        for pod in pods
+        for container in all_containers(pod.spec)
+        if name in (None, container.name)
+        for table in tables
+    )
+    return any(each.get("memory") or each.get("leaks") for each in declarations)
 
 
 def _unavailable_metric_reason(
@@ -142,7 +160,8 @@ def _unavailable_metric_reason(
         # A metric's fields are under its type in lower camel case, such as containerResource.
         source = metric.get(kind[:1].lower() + kind[1:]) or {}
         name = source.get("name") or (source.get("metric") or {}).get("name")
-        if source.get("name") == "memory" and _declares_memory(plane):
+        is_memory = source.get("name") == "memory"
+        if is_memory and _declares_memory(plane, event.before, objects, source.get("container")):
             continue
         measured = [scaler if kind == "External" else event.before]
         if kind not in ("External", "Object"):
