@@ -130,12 +130,11 @@ def imports(folder: Path) -> list[str]:
     return sorted(each for each in found if each.split()[1].startswith("wavetank"))
 
 
-def record_machines(folder: Path, previous: Path) -> None:
-    """Run the failing machines of the previous release, and keep the traces that they save."""
-    shutil.copytree(previous, folder, ignore=shutil.ignore_patterns("*.json", "__pycache__"))
+def record_machines(folder: Path, machines: str) -> None:
+    """Run the failing machines in a file of the folder, and keep the traces that they save."""
     with TemporaryDirectory() as copy:
         shutil.copytree(folder, copy, dirs_exist_ok=True)
-        command = [sys.executable, "-m", "pytest", "saved_machines.py", "--tank-save", str(folder)]
+        command = [sys.executable, "-m", "pytest", machines, "--tank-save", str(folder)]
         subprocess.run(command, cwd=copy, capture_output=True)
     if not any(folder.glob("*.json")):
         sys.exit(f"the machines in {folder} saved no trace")
@@ -244,7 +243,12 @@ def freeze(checkout: Path, previous: Path, folder: Path) -> None:
     write_table(folder / "pytest.json", pytest_interface())
     for command in RECORDED:
         wavetank(folder, *shlex.split(command.format(python=shlex.quote(sys.executable))))
-    record_machines(folder / "machine_traces", previous / "machine_traces")
+    saved = shutil.ignore_patterns("*.json", "__pycache__")
+    shutil.copytree(previous / "machine_traces", folder / "machine_traces", ignore=saved)
+    record_machines(folder / "machine_traces", "saved_machines.py")
+    (folder / "client_traces").mkdir()
+    shutil.copy(checkout / "tools" / "racing_clients.py", folder / "client_traces")
+    record_machines(folder / "client_traces", "racing_clients.py")
     record_database(folder / "example_database", previous / "example_database")
     record_runbooks(folder)
     record_incidents(folder, previous / "incident_traces" / "plain_incidents.py")

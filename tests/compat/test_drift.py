@@ -35,6 +35,7 @@ CODE_FOLDERS = {
     "recordings": "",
     "extension_traces": "examples",
     "machine_traces": "machine_traces",
+    "client_traces": "client_traces",
     "example_database/traces": "example_database",
     "runbook_traces": "examples/runbooks",
     "incident_traces/machines": "examples/incidents",
