@@ -205,6 +205,21 @@ def test_a_cluster_names_the_alternatives_to_the_client(tank_simulation):
         tank_simulation(machine=FullMachine).etcd_client()
 
 
+def test_a_cluster_leaves_the_name_of_the_client_free(tank_simulation):
+    cluster = tank_simulation()
+    assert not hasattr(cluster, "etcd_client") and not hasattr(FullMachine, "etcd_client")
+    cluster.etcd_client = "mine"
+    assert cluster.etcd_client == "mine"
+
+    class Helpers:
+        etcd_client = "of a mixin"
+
+    class Mixed(FullMachine, Helpers):
+        pass
+
+    assert Mixed.etcd_client == "of a mixin"
+
+
 def test_an_assigned_lease_id_is_not_one_that_a_client_has_chosen(tank_simulation):
     etcd = tank_simulation(machine=EtcdMachine).etcd_client()
     chosen = [etcd.lease_grant(60, lease).id for lease in (103, 104)]
