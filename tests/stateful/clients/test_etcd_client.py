@@ -228,3 +228,12 @@ def test_one_transaction_may_delete_a_key_before_and_after_its_put(etcd):
 def test_the_wait_of_a_call_in_a_condition_counts(cluster, etcd, within, is_in_time):
     cluster.inject("crash", cluster.state.leader())
     assert cluster.run_until(lambda: etcd.get("a"), within) is is_in_time
+
+
+def test_the_state_is_one_object_until_the_run_changes(tank_simulation):
+    cluster = tank_simulation(machine=EtcdMachine)
+    cluster.run_for(1)
+    before = cluster.state
+    assert cluster.state is before
+    cluster.run_for(2)
+    assert cluster.state.clock == before.clock + 2

@@ -49,24 +49,32 @@ class StatesWithEvents:
 
     def __init__(self, execution: Execution[Any]) -> None:
         self._state: object = None
-        self._with_events: object = None
+        self._clock = 0
+        self._handed_out: object = None
         listen_to_users_queries(_note_query)
         listen_to_users_queries(warn_of_missing_events)
         _latest_execution.clear()
         _latest_execution.add(execution)
 
     def present(self, execution: Execution[Any]) -> Any:
-        """Return the present state, or an equal one that also has the run's Events or clock."""
+        """Return the present state, or an equal one that also has the run's Events or clock.
+
+        It is the same object until the run changes.
+        """
         state = execution.run.state
         if not isinstance(state, ClusterQueries):
-            raft = execution.raft_schedule
-            return state if raft is None else raft.with_clock(state)
-        if self._state is not state:
+            if (raft := execution.raft_schedule) is None:
+                return state
+            if self._state is not state or self._clock != raft.clock:
+                self._state = state
+                self._clock = raft.clock
+                self._handed_out = raft.with_clock(state)
+        elif self._state is not state:
             plane = control_plane_of(state)
             linked = evolve(plane, past_events=_RunEvents(execution))
             self._state = state
-            self._with_events = linked if plane is state else evolve(state, plane=linked)
-        return self._with_events
+            self._handed_out = linked if plane is state else evolve(state, plane=linked)
+        return self._handed_out
 
 
 def _note_query(query: Query, _caller: FrameType) -> None:
