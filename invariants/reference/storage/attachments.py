@@ -49,7 +49,8 @@ UnneededSince = FrozenMap[tuple[str, str], int]
 def volume_attached_only_where_needed(node: Node, seen: Asked) -> Iterator[str]:
     """A volume is attached only to nodes whose pods need it, and a single-node volume to one only.
 
-    It is not detached while a pod needs it, or while a ready node reports it in use.
+    It is not detached while a pod needs it, or while a ready node reports it in use, unless that
+    node has the out-of-service taint.
     """
     view, prefix = seen.view, seen.sentence()
     cached = view.get(Node, node.metadata.name)
@@ -66,13 +67,16 @@ def volume_attached_only_where_needed(node: Node, seen: Asked) -> Iterator[str]:
                     f"{prefix}: it attaches single-node volume {name}, which is still attached to "
                     f"node {other.metadata.name}"
                 )
+    is_in_service = cached.status.ready == "True" and not _is_out_of_service(cached)
     for name in sorted(attached_volumes(cached) - attached_volumes(node)):
         if name in needed:
             yield f"{prefix}: it detaches volume {name}, which a pod on that node still needs"
-        elif (
-            name in (cached.status.rest.get("volumesInUse") or ()) and cached.status.ready == "True"
-        ):
+        elif is_in_service and name in (cached.status.rest.get("volumesInUse") or ()):
             yield f"{prefix}: it detaches volume {name}, which is still in the node's volumesInUse"
+
+
+def _is_out_of_service(node: Node) -> bool:
+    return any(each.key == OUT_OF_SERVICE_TAINT for each in node.spec.taints)
 
 
 @ghost(
@@ -126,8 +130,7 @@ def volume_force_detaches_after_six_minutes(
         for volume in sorted(attached_volumes(cached) - attached_volumes(node)) if cached else ():
             waited = last.view.now - since.get((node.metadata.name, volume), last.view.now)
             is_mounted = volume in (node.status.rest.get("volumesInUse") or ())
-            is_out_of_service = any(each.key == OUT_OF_SERVICE_TAINT for each in node.spec.taints)
-            if is_mounted and waited < MAX_WAIT_FOR_UNMOUNT and not is_out_of_service:
+            if is_mounted and waited < MAX_WAIT_FOR_UNMOUNT and not _is_out_of_service(node):
                 yield f"{last.sentence()}: it force-detaches volume {volume} after only {waited} s"
     sent_nothing = isinstance(first, ReconcileBegan) and isinstance(last, ReconcileRan)
     if not sent_nothing or was_fault_injected(after, "crash process", "skew clock"):

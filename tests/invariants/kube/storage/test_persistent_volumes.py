@@ -21,6 +21,7 @@ from wavetank.invariants.reference.storage.persistent_volumes import (
 )
 from wavetank.model.api.json_mapping import UntypedFields, freeze
 from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.selectors import Taint
 from wavetank.model.api.storage import (
     PersistentVolume,
     PersistentVolumeSpec,
@@ -90,3 +91,12 @@ def test_volume_attachment_follows_its_pods() -> None:
         "still in the node's volumesInUse"
         in request_violations(monitor, UpdateStatus(with_volumes_attached(uses, [])), uses)[0]
     )
+
+
+def test_a_volume_in_use_may_leave_a_ready_node_that_is_out_of_service() -> None:
+    node = with_volumes_in_use(with_volumes_attached(example_node("n1", "a"), ["b"]), ["b"])
+    taint = Taint(key="node.kubernetes.io/out-of-service", effect="NoExecute")
+    node = evolve(node, spec=evolve(node.spec, taints=(taint,)))
+    detachment = UpdateStatus(with_volumes_attached(node, []))
+    assert node.status.ready == "True"
+    assert request_violations(volume_attached_only_where_needed, detachment, node) == []
