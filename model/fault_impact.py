@@ -48,6 +48,7 @@ class Impact:
     - ``counts_as``: the budget of another fault whose consequences this one has too. Invariants
       that excuse that fault then excuse this one. For a request, see ``excused_as``.
     - ``is_opt_in``: whether generated clusters and hunts of a user's controller leave it out.
+    - ``is_tolerated``: whether Kubernetes keeps its guarantees after it.
     """
 
     target: Target | None
@@ -56,6 +57,7 @@ class Impact:
     response: Response | None = None
     counts_as: str = ""
     is_opt_in: bool = False
+    is_tolerated: bool = True
 
     @property
     def fails_request(self) -> bool:

@@ -51,7 +51,7 @@ class FlipBit(Action):
     For either, "" selects the first available.
     """
 
-    affects = Impact("etcd", is_opt_in=True)
+    affects = Impact("etcd", is_opt_in=True, is_tolerated=False)
 
     obj: str = ""
     field: str = ""

@@ -29,7 +29,7 @@ class RestoreEtcd(Action):
     ``lost``: the number of writes made since the snapshot was taken.
     """
 
-    affects = Impact("etcd", is_opt_in=True)
+    affects = Impact("etcd", is_opt_in=True, is_tolerated=False)
 
     lost: int = 1
 

@@ -16,6 +16,7 @@ from wavetank.core.support.errors import BadInput
 from wavetank.core.support.model_checks import check_model_settings
 from wavetank.invariants.invariant import Invariant, InvariantViolation, Kind, Level
 from wavetank.invariants.invariant import is_user_declared as is_users
+from wavetank.stateful import procedure
 from wavetank.stateful.options import built_in_invariants
 from wavetank.stateful.options.setup import load_machine_setup
 from wavetank.stateful.passes.statistics import pop_totals
@@ -238,3 +239,27 @@ def test_pass_without_them_imports_no_built_in_invariant(tmp_path):
     )
     done = subprocess.run([sys.executable, "shop.py"], cwd=tmp_path, capture_output=True, text=True)
     assert done.stdout == "[]\n", done.stderr
+
+
+@pytest.mark.slow
+def test_only_the_claims_are_checked_after_a_fault_that_kubernetes_does_not_tolerate(shop):
+    class Restored(shop()):
+        @procedure
+        def restore(self):
+            self.run_for(30)
+            assert self.inject("restore_etcd", 1)
+            self.run_for(10)
+
+    class WithModel(Restored):
+        check_model = True
+
+    class WithFalseClaim(Restored):
+        @invariant()
+        def revision_grows(self):
+            earlier = vars(self).get("revision", 0)
+            self.revision = self.state.store.revision
+            assert self.revision >= earlier
+
+    assert "not tried: the built-in invariants after restore_etcd" in run_test(Restored)
+    assert counterexample(WithModel).invariant == "object_change_increases_resource_version"
+    assert counterexample(WithFalseClaim).invariant == "revision_grows"

@@ -12,6 +12,7 @@ from wavetank.core.runs.run import Run
 from wavetank.core.variants.restrictions import OPERATION_NAMES, cluster_config
 from wavetank.invariants.invariant import is_user_declared
 from wavetank.model.cluster.node_pool import ReplaceNode, UpgradeNodes
+from wavetank.model.fault_impact import impact_of
 from wavetank.model.faults import fault_rule_label
 
 
@@ -25,6 +26,7 @@ class RunCounts:
     - ``has_walked``: whether the test has taken a random walk.
     - ``steps``: the actions of all those and of the timelines, without a run's recovery phase.
     - ``faults``, ``operations``: how often each fault and each user operation has happened.
+    - ``untolerated``: those of the faults after which Kubernetes guarantees nothing.
     - ``boot_seconds``: the times after which replacement nodes have joined.
     - ``targets``, ``reached``: the coverage targets that are possible, and those reached.
     - ``refinement``: the runs that refinement checks covered, and those they did not.
@@ -37,6 +39,7 @@ class RunCounts:
     steps: int = 0
     faults: Counter[str] = field(factory=Counter)
     operations: Counter[str] = field(factory=Counter)
+    untolerated: set[str] = field(factory=set)
     boot_seconds: set[int] = field(factory=set)
     targets: set[str] = field(factory=set)
     reached: set[str] = field(factory=set)
@@ -76,7 +79,10 @@ class RunCounts:
             self.boot_seconds.update(each.boot_seconds for each in boots)
         for row in run.model.rules:
             if row.action in kinds and row.fault:
-                self.faults[fault_rule_label(row.name, row.fault)] += kinds[row.action]
+                label = fault_rule_label(row.name, row.fault)
+                self.faults[label] += kinds[row.action]
+                if not impact_of(row.action).is_tolerated:
+                    self.untolerated.add(label)
             elif row.action in kinds and has_users and row.name in OPERATION_NAMES:
                 self.operations[OPERATION_NAMES[row.name]] += kinds[row.action]
 
@@ -84,6 +90,7 @@ class RunCounts:
         """Add the timelines that a worker has played."""
         self.steps += other.steps
         self.faults.update(other.faults)
+        self.untolerated |= other.untolerated
         self.operations.update(other.operations)
         self.boot_seconds |= other.boot_seconds
         self.targets |= other.targets
