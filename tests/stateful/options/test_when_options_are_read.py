@@ -6,7 +6,7 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, rule, run_state_machine_as_test
 
 from tests.stateful.apps import app as app
-from tests.stateful.apps import deployment, run_test
+from tests.stateful.apps import counterexample, deployment, run_test
 from wavetank.core.support.errors import BadInput
 from wavetank.stateful import KubeMachine, RaftMachine, WeakPassWarning
 from wavetank.stateful.options import machine_options
@@ -233,6 +233,19 @@ def test_a_rule_that_is_abandoned_gets_that_warning_too(web):
     with pytest.warns(WeakPassWarning) as caught:
         run_test(Late)
     assert any("is assigned in the rule limit" in str(each.message) for each in caught)
+
+
+def test_a_failure_names_an_option_that_a_rule_has_assigned(web):
+    class Late(web):
+        @rule()
+        def limit(self):
+            type(self).margins = True
+            raise AssertionError
+
+    (lines,) = (e.lines for e in counterexample(Late).explanation if e.title == "Ignored options")
+    assert [each.partition(";")[0] for each in lines] == [
+        "margins is assigned after the test has read its options"
+    ]
 
 
 def test_more_random_runs_read_no_more_options(web, monkeypatch):

@@ -8,7 +8,11 @@ from contextlib import contextmanager
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any
 
-from wavetank.stateful.options.machine_options import OPTION_NAMES
+from wavetank.stateful.options.machine_options import (
+    OPTION_NAMES,
+    MachineOptions,
+    read_machine_options,
+)
 from wavetank.stateful.options.mistakes import option_names
 from wavetank.stateful.options.shadowed import SHADOWABLE_OPTIONS, is_shadowed
 from wavetank.stateful.support.pass_warnings import warn_if_test_passes
@@ -20,6 +24,8 @@ if TYPE_CHECKING:
 
 _UNMISTAKABLE = ("user_operations", "max_user_operations", "start_converged", "vary")
 """Names that are meant as options even if the user's code also reads them, unlike ``model``."""
+
+_TOO_LATE = "after the test has read its options; set it in the class body or in a fixture"
 
 _PARTIAL_EFFECTS = {
     "max_disturbances": "limits the timelines, but the summary states the value of the class",
@@ -43,6 +49,14 @@ def describe_late_options(machine: ModelMachine[Any]) -> Iterator[str]:
             )
 
 
+def describe_unread_options(machine: MachineClass, read: MachineOptions) -> Iterator[str]:
+    """Yield a line of a failure for each option that has changed since the test has ``read`` it."""
+    present = read_machine_options(machine)
+    for name in sorted(OPTION_NAMES):
+        if getattr(present, name) != getattr(read, name):
+            yield f"{name} is assigned {_TOO_LATE}"
+
+
 @contextmanager
 def warning_of_assigned_options(machine: MachineClass, rule: str) -> Iterator[None]:
     """Give a pass a warning for each option of the class that the block, a rule, changes."""
@@ -51,11 +65,7 @@ def warning_of_assigned_options(machine: MachineClass, rule: str) -> Iterator[No
         yield
     finally:  # a test can pass although ``assume`` has ended the rule
         for name in _changed_options(machine, before):
-            warn_if_test_passes(
-                machine,
-                f"{name} is assigned in the rule {rule}, after the test has read its options; "
-                "set it in the class body or in a fixture",
-            )
+            warn_if_test_passes(machine, f"{name} is assigned in the rule {rule}, {_TOO_LATE}")
 
 
 def _changed_options(machine: MachineClass, before: dict[str, object]) -> Iterator[str]:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from wavetank.core.defects.bank import defect_named
 from wavetank.stateful.execution.scripts import MachineFailure
-from wavetank.stateful.options.late_options import describe_late_options
+from wavetank.stateful.options.late_options import describe_late_options, describe_unread_options
 from wavetank.stateful.phases.case_failures import CaseFailure
 from wavetank.stateful.phases.model_check import add_model_violation
 from wavetank.stateful.phases.shrinking import is_plain_run
@@ -23,7 +23,8 @@ def attach_counterexample(machine: ModelMachine[Any], failure: MachineFailure) -
         options = machine._wavetank.options
         attach_trace(failure, None if options.defect is None else defect_named(options.defect).id)
         add_model_violation(machine._wavetank.setup, failure)
-        add_section(failure.error, "Ignored options", describe_late_options(machine))
+        unread = describe_unread_options(type(machine), machine._wavetank_test.options)
+        add_section(failure.error, "Ignored options", (*describe_late_options(machine), *unread))
         differences = machine._wavetank_test.determinism.differences
         add_section(failure.error, "Not repeatable", differences.values())
 
