@@ -154,7 +154,9 @@ def delete_crd(request: Delete, now: Moment, terms: HandlerOptions) -> Handler:
     if response.ok and response.obj.metadata.deletion_grace_period_seconds is None:
         yield from guaranteed_update(request.kind, request.key, emptying, terms)
         for kv in (yield from _list_custom_resources(response.obj)):
-            yield from handle_delete(Delete(kv.value.kind, key_of(kv.value)), now, terms)
+            # deleteInstances passes no options, so an earlier deletion keeps its policy.
+            deletion = Delete(kv.value.kind, key_of(kv.value), propagation=None)
+            yield from handle_delete(deletion, now, terms)
         yield from _remove_cleanup_finalizer(response.obj, terms)
     return response
 

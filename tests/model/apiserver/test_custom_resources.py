@@ -245,6 +245,21 @@ def test_deleted_crd_is_removed_with_its_last_object(client: Client) -> None:
     assert client.ask("GET", SHIPS)[1]["items"] == []
 
 
+@pytest.mark.parametrize(
+    ("policy", "finalizer"), [("Orphan", "orphan"), ("Foreground", "foregroundDeletion")]
+)
+def test_deleted_crd_keeps_the_policy_of_an_earlier_deletion(
+    client: Client, policy: str, finalizer: str
+) -> None:
+    create_crd(client, struct())
+    client.ask("POST", SHIPS, ship())
+    client.ask("DELETE", f"{SHIPS}/vasa", {"propagationPolicy": policy})
+    client.ask("DELETE", f"{DEFINITIONS}/ships.sea.example.com")
+    code, kept = client.ask("GET", f"{SHIPS}/vasa")
+    assert code == 200
+    assert kept["metadata"]["finalizers"] == [finalizer]
+
+
 def test_crd_status_records_stored_versions(client: Client) -> None:
     create_crd(client, struct())
     at = f"{DEFINITIONS}/ships.sea.example.com"
