@@ -380,3 +380,35 @@ def test_a_mixin_keeps_its_own_method():
         pass
 
     assert Own().concurrently() == "mine"
+
+
+def concurrently(*functions):
+    return [each() for each in functions]
+
+
+class Pool:
+    def concurrently(self, *functions):
+        return [each() for each in functions]
+
+
+def by_a_function():
+    assert concurrently(time.time)[0] > 1e9
+
+
+def by_a_method():
+    assert Pool().concurrently(time.time)[0] > 1e9
+
+
+def by_a_string():
+    assert {"concurrently": time.time()}["concurrently"] > 1e9
+
+
+@pytest.mark.parametrize("read_clock", [by_a_function, by_a_method, by_a_string])
+def test_another_use_of_the_name_leaves_a_procedure_the_real_clock(read_clock):
+    class Stamped(Etcd):
+        @procedure
+        def stamp(self):
+            read_clock()
+            self.run_for(1)
+
+    run_test(Stamped)

@@ -100,7 +100,8 @@ class SharedState:
     ``unread_modules`` are those of such modules that it names.
     ``picks_items`` says that it indexes, slices or unpacks something.
     ``strings`` are those that the code can reach. ``attributes`` are the names that it reads after
-    a dot, and ``keywords`` those by which it passes arguments.
+    a dot, and ``keywords`` those by which it passes arguments. ``defined`` are the members of its
+    classes, and those that it may read from its other modules.
     """
 
     def __init__(self, machine: type, roots: Iterable[object]) -> None:
@@ -112,6 +113,7 @@ class SharedState:
         self.strings: set[str] = set()
         self.attributes: set[str] = set()
         self.keywords: set[str] = set()
+        self.defined: set[str] = set()
         self.has_unread_code = False
         self.unread_modules: set[str] = set()
         self._classes = machine.__mro__
@@ -201,6 +203,7 @@ class SharedState:
     def _visit_class(self, cls: type) -> Iterator[object]:
         if self._is_users(cls.__module__):
             self._watch(gc.get_referents(vars(cls))[0])
+            self.defined.update(vars(cls))
             yield from cls.__bases__
             for name, member in vars(cls).items():
                 if not name.startswith(_FRAMEWORK_ATTRIBUTES) and name != "__annotations__":
@@ -280,6 +283,8 @@ class SharedState:
             if (id(space), True) not in self._seen:
                 self._seen[id(space), True] = space
                 self._watch(space)
+            if space is not function.__globals__:
+                self.defined |= names & space.keys()
             for name in sorted(names & space.keys()):
                 value = space[name]
                 is_module = issubclass(type(value), ModuleType)
