@@ -145,6 +145,15 @@ def test_a_claim_that_only_the_small_cluster_violates_does_not_fail(run, tmp_pat
     result.assert_outcomes(passed=1)
 
 
+@pytest.mark.parametrize("style", ["relies on a workload", "reads a workload for an edit"])
+def test_a_controller_may_need_what_the_small_cluster_lacks(run, tmp_path, style):
+    write_project(tmp_path, style, has_web=True)
+    options = '    vary = ()\n    faults = {}\n    user_operations = ["apply"]\n    hunt_steps = 50'
+    result = run(options + ONE_ROOT)
+    result.assert_outcomes(passed=1)
+    result.stdout.fnmatch_lines(["*store-controller in a small cluster*"])
+
+
 READS_AT_START = """
     vary = ()
     faults = {{}}

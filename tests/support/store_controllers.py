@@ -148,6 +148,17 @@ BODIES = {
     elif found is None:
         yield Create(ConfigMap(ObjectMeta(store.metadata.name)))
 """,
+    "relies on a workload": """
+    web = yield Get(Deployment, "default/web")
+    if web.code in (200, 404) and web.obj.spec.replicas and first:
+        yield first
+""",
+    "reads a workload for an edit": """
+    if store.spec["size"] != 2 and not (yield Get(Deployment, "default/web")).ok:
+        return None
+    if first:
+        yield first
+""",
     "reads what it does not watch": """
     for kind, name in ((Secret, "credentials"), (Deployment, "web")):
         if not (yield Get(kind, "default/" + name)).ok:

@@ -8,21 +8,27 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
+from http import HTTPStatus
 from typing import Any
 
 from attrs import evolve
 
 from wavetank.core.extensions import is_user_invariant
-from wavetank.core.runs.run import Run
+from wavetank.core.runs.run import Run, initial_state
 from wavetank.core.runs.step_cache import StepCache
-from wavetank.core.runs.step_failures import InvariantRaised
+from wavetank.core.runs.step_failures import NO_STEP_HANGS, NO_STEP_RAISES, InvariantRaised
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.round_robin import interleave
 from wavetank.core.variants.restrictions import cluster_config, with_cluster_config
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant
+from wavetank.model.api.meta import key_of
+from wavetank.model.apiserver.requests import request_target
+from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.identity_cache import memoize_recent_calls
+from wavetank.model.interface import Model, NotEnabled
+from wavetank.model.program import ProgramError
 from wavetank.search.hunts.configurations import ConfigConstraints
 from wavetank.search.hunts.single_faults import generate_single_fault_runs
 from wavetank.search.hunts.user_controller_configs import build_user_controller_configs
@@ -45,7 +51,8 @@ def small_configs(whole: Any, constraints: ConfigConstraints, *, has_claims: boo
     for is_warm in (False, True) if has_claims and cluster.warm_up else (False,):
         restrictions = evolve(constraints.restrictions, start_converged=is_warm)
         restrict = evolve(constraints, restrictions=restrictions).try_apply
-        configs += filter(None, map(restrict, small))
+        with suppress(ProgramError):  # in a warm-up; the runs of a cold copy will judge it
+            configs += filter(None, map(restrict, small))
     return configs
 
 
@@ -73,7 +80,8 @@ def applicable_start(checker: Checker[Any], whole: Any, small: Any) -> Run[Any]:
     """Return the start of a small cluster's runs, which checks the invariants that apply there.
 
     A claim of the user's applies if it holds in the undisturbed run. A built-in invariant that
-    fails there applies if that run fails in the whole cluster too.
+    fails there applies if that run fails in the whole cluster too. If a controller raises there,
+    but not in the whole cluster, the runs start from the whole cluster.
     """
 
     def fails(invariant: Invariant, config: Any) -> bool:
@@ -90,16 +98,54 @@ def applicable_start(checker: Checker[Any], whole: Any, small: Any) -> Run[Any]:
         kept = (each for each in checker.invariants if each not in invariants)
         return Checker.of(checker.model, kept) if invariants else checker
 
+    given = checker
     dropped = [each for each in checker.invariants if is_user_invariant(each) and not applies(each)]
     checker = without(dropped)
     while findings := _undisturbed_run(checker, small).findings:
         invariant = findings[0].invariant
         if invariant not in checker.invariants:  # a step has raised
+            wide = widened(small, whole)
+            if invariant is NO_STEP_RAISES and not _raises(checker.model, wide):
+                return applicable_start(given, whole, wide)
             break
         if not is_user_invariant(invariant) and fails(invariant, widened(small, whole)):
             break
         checker = without([invariant])
     return Run(checker.model, small, checker)
+
+
+def is_due_to_omissions(run: Run[Any], whole: Any) -> bool:
+    """Return whether a small cluster's run has failed only for lack of the whole one's objects.
+
+    The same steps may have another effect there, so a mere pass of them does not show that. A step
+    must also have raised, or a request have missed such an object.
+    """
+    invariant = run.findings[0].invariant
+    if invariant is NO_STEP_HANGS:
+        return False
+    if invariant is not NO_STEP_RAISES:
+        omitted = _kinds_and_keys(whole) - _kinds_and_keys(run.config)
+        if omitted.isdisjoint(_objects_not_found(run)):
+            return False
+    checker = Checker.of(run.model, (each for each in run.checker.invariants if each is invariant))
+    again = Run(run.model, widened(run.config, whole), checker)
+    return not again.play(run.actions, recovers=True).findings
+
+
+def _kinds_and_keys(config: Any) -> set[tuple[str, str]]:
+    return {(obj.kind, key_of(obj)) for obj in _cluster(config).objects}
+
+
+def _objects_not_found(run: Run[Any]) -> Iterator[tuple[str, str]]:
+    """Yield the kind and key of each request that gets 404 in a run or its recovery phase."""
+    state = initial_state(run.model, run.config)
+    for action in (*run.actions, *(run.recovery.actions if run.recovery else ())):
+        with suppress(NotEnabled, ProgramError):
+            for _, transition in run.model.transitions(state, action):
+                state = transition.state
+                for seen in transition.observed:
+                    if isinstance(seen, Answered) and seen.response.code == HTTPStatus.NOT_FOUND:
+                        yield request_target(seen.request)
 
 
 def planned_runs(starts: Sequence[Run[Any]]) -> Iterator[Run[Any]]:
@@ -126,6 +172,11 @@ def _undisturbed_run(checker: Checker[Any], config: Any) -> Run[Any]:
     with suppress(Violated):
         play_timeline(target, Timeline())
     return target.run
+
+
+def _raises(model: Model[Any], config: Any) -> bool:
+    """Return whether a step of the undisturbed run raises or hangs."""
+    return bool(_undisturbed_run(Checker.of(model, ()), config).findings)
 
 
 def _cluster(config: Any) -> KubeConfig:

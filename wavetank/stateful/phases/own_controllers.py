@@ -35,6 +35,7 @@ from wavetank.search.hunts.configurations import ConfigConstraints
 from wavetank.search.hunts.controller_search import (
     applicable_start,
     is_before_start,
+    is_due_to_omissions,
     planned_runs,
     small_configs,
     widened,
@@ -116,11 +117,14 @@ class ControllerSearch:
         if not (configs := list(map(self._with_limits, small))):
             return None
         checker = Checker.of(model, filterfalse(is_user_invariant, self._whole.checker.invariants))
-        applicable = {id(each): self._applicable(claims, each) for each in configs}
-        for run in self._runs([applicable_start(checker, whole, each) for each in configs], wanted):
+        starts = [applicable_start(checker, whole, each) for each in configs]
+        applicable = {id(each.config): self._applicable(claims, each.config) for each in starts}
+        for run in self._runs(starts, wanted):
             self._counts.add_walk(run, has_own_config=False)
             self._counts.add_disturbances(run)
             if run.findings:
+                if is_due_to_omissions(run, whole):
+                    continue
                 return shrunk_violation(self._machine, run)
             if failure := self._failure_of_claim(run, applicable[id(run.config)]):
                 self._test.failures.note_raised(self._machine, failure)
