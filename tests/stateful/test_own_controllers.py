@@ -130,11 +130,15 @@ def test_a_method_is_checked_and_its_trace_holds_after_the_fix(run, wavetank, tm
     assert wavetank(*replay_arguments(result)).returncode == 0
 
 
-def test_a_history_of_the_users_sees_the_first_reconcile(run, tmp_path):
+def test_a_history_that_fails_only_with_the_first_reconcile_gives_a_warning(run, tmp_path):
     write_project(tmp_path, "never updates", is_fixed=True)
     controller = tmp_path / "mine.py"
     controller.write_text(controller.read_text() + WRITES_ONCE)
-    result = run('    faults = {}\n    user_operations = ["apply"]\n    max_user_operations = 1')
+    options = '    faults = {}\n    user_operations = ["apply"]\n    max_user_operations = 1'
+    result = run(options)
+    result.assert_outcomes(passed=1)
+    result.stdout.fnmatch_lines(["*each_object_is_written_once is violated if it also sees*"])
+    result = run(f"{options}\n    start_converged = False")
     result.stdout.fnmatch_lines(["*default/main-a is written again*"])
 
 

@@ -85,6 +85,24 @@ def test_what_the_small_cluster_omits_causes_no_failure(wavetank, tmp_path):
     assert done.returncode == 0, done.stdout + done.stderr
 
 
+NO_ERRORS = """
+@history("kube", sees=(Answered,), by=("store-controller",))
+def controller_gets_no_error(memory, answer):
+    if not answer.response.ok:
+        yield "a request has failed"
+"""
+
+
+@pytest.mark.slow
+def test_a_history_of_the_users_begins_at_the_converged_start(wavetank, tmp_path):
+    write_project(tmp_path, "never updates", is_fixed=True)
+    append(tmp_path / "mine.py", NO_ERRORS)
+    limits = ("--faults", "refuse_write", "--user-operations", "none", "--steps", "300")
+    done = wavetank(*HUNT, *limits, "--start-converged")
+    assert done.returncode == 0, done.stdout + done.stderr
+    assert "a request has failed" in wavetank(*HUNT, *limits).stdout
+
+
 @pytest.mark.slow
 def test_the_trace_of_a_small_cluster_holds_after_the_fix(wavetank, tmp_path):
     write_project(tmp_path, "never updates", has_web=True)

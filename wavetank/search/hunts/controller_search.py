@@ -21,7 +21,7 @@ from wavetank.core.support.errors import BadInput
 from wavetank.core.support.round_robin import interleave
 from wavetank.core.variants.restrictions import cluster_config, with_cluster_config
 from wavetank.invariants.checker import Checker
-from wavetank.invariants.invariant import Invariant
+from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.model.api.meta import key_of
 from wavetank.model.apiserver.requests import request_target
 from wavetank.model.client.observed import Answered
@@ -61,6 +61,11 @@ def is_before_start(small: Any, whole: Any) -> bool:
     return bool(_cluster(whole).warm_up) and not _cluster(small).warm_up
 
 
+def has_memory(claim: Invariant) -> bool:
+    """Return whether a claim is about all that has happened since the start of a run."""
+    return claim.kind is Kind.HISTORY or bool(claim.ghosts)
+
+
 def widened(small: Any, whole: Any) -> Any:
     """Return the whole configuration with the added objects, limits and start of a small one."""
     part = _cluster(small)
@@ -91,8 +96,10 @@ def applicable_start(checker: Checker[Any], whole: Any, small: Any) -> Run[Any]:
             return True
 
     def applies(claim: Invariant) -> bool:
-        is_early_deadline = claim.within_seconds is not None and is_before_start(small, whole)
-        return not is_early_deadline and not fails(claim, small)
+        counts_from_start = claim.within_seconds is not None or has_memory(claim)
+        if counts_from_start and is_before_start(small, whole):
+            return False
+        return not fails(claim, small)
 
     def without(invariants: Sequence[Invariant]) -> Checker[Any]:
         kept = (each for each in checker.invariants if each not in invariants)

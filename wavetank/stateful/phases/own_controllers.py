@@ -29,11 +29,11 @@ from wavetank.core.variants.restrictions import UNRESTRICTED, with_cluster_confi
 from wavetank.engine.progress import show_progress
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.deadlines.repairs import control_plane_of
-from wavetank.invariants.invariant import Kind
 from wavetank.invariants.plurals import format_count, join_first
 from wavetank.search.hunts.configurations import ConfigConstraints
 from wavetank.search.hunts.controller_search import (
     applicable_start,
+    has_memory,
     is_before_start,
     is_due_to_omissions,
     planned_runs,
@@ -58,6 +58,7 @@ from wavetank.stateful.options.other_configs import hunt_steps_of
 from wavetank.stateful.passes.run_counts import RunCounts
 from wavetank.stateful.phases.context import running
 from wavetank.stateful.phases.walks import runs_within, seed_of, shrunk_violation
+from wavetank.stateful.support.pass_warnings import warn_if_test_passes
 
 if TYPE_CHECKING:
     from wavetank.model.interface import Action, Model
@@ -67,6 +68,11 @@ MAX_NAMED = 4
 
 USUAL_DISTURBANCES = 3
 """From this ``max_disturbances`` on, all planned runs are made. A few of them have more."""
+
+ONLY_FROM_COLD_START = (
+    "is violated if it also sees the first reconcile, which start_converged leaves out; "
+    "set start_converged = False to test that"
+)
 
 
 class ControllerSearch:
@@ -126,7 +132,13 @@ class ControllerSearch:
                 if is_due_to_omissions(run, whole):
                     continue
                 return shrunk_violation(self._machine, run)
-            if failure := self._failure_of_claim(run, applicable[id(run.config)]):
+            cluster = applicable[id(run.config)]
+            while failure := self._failure_of_claim(run, cluster):
+                if self._remembers_too_much(failure.name, run.config):
+                    warn_if_test_passes(self._machine, f"{failure.name} {ONLY_FROM_COLD_START}")
+                    cluster = OtherCluster(run.config, cluster.claims - {failure.name})
+                    applicable[id(run.config)] = cluster
+                    continue
                 self._test.failures.note_raised(self._machine, failure)
                 return failure.error
         return None
@@ -199,11 +211,15 @@ class ControllerSearch:
         """
         small = cluster.config
         whole = widened(small, self._whole.config)
-        invariants = self._whole.checker.invariants
-        remembering = (each.name for each in invariants if each.kind is Kind.HISTORY or each.ghosts)
-        if is_before_start(small, self._whole.config) and claim not in remembering:
+        is_cold = is_before_start(small, self._whole.config)
+        if is_cold and not self._remembers_too_much(claim, small):
             whole = with_cluster_config(whole, max_user_operations=0)
         return OtherCluster(whole, frozenset([claim]))
+
+    def _remembers_too_much(self, claim: str, small: Any) -> bool:
+        """Return whether a claim's memory has steps from before the test's converged start."""
+        remembering = (each.name for each in self._whole.checker.invariants if has_memory(each))
+        return is_before_start(small, self._whole.config) and claim in remembering
 
     def _play(
         self, cluster: OtherCluster, actions: Sequence[Action], *, plays_out: bool = False
