@@ -149,13 +149,16 @@ def test_a_claim_that_only_the_small_cluster_violates_does_not_fail(run, tmp_pat
     result.assert_outcomes(passed=1)
 
 
-@pytest.mark.parametrize("style", ["relies on a workload", "reads a workload for an edit"])
-def test_a_controller_may_need_what_the_small_cluster_lacks(run, tmp_path, style):
+@pytest.mark.parametrize(
+    ("style", "cluster"),
+    [("relies on a workload", "the whole"), ("reads a workload for an edit", "a small")],
+)
+def test_a_controller_may_need_what_the_small_cluster_lacks(run, tmp_path, style, cluster):
     write_project(tmp_path, style, has_web=True)
     options = '    vary = ()\n    faults = {}\n    user_operations = ["apply"]\n    hunt_steps = 50'
     result = run(options + ONE_ROOT)
     result.assert_outcomes(passed=1)
-    result.stdout.fnmatch_lines(["*store-controller in a small cluster*"])
+    result.stdout.fnmatch_lines([f"*store-controller in {cluster} cluster*"])
 
 
 READS_AT_START = """

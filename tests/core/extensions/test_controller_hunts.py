@@ -85,6 +85,14 @@ def test_what_the_small_cluster_omits_causes_no_failure(wavetank, tmp_path):
     assert done.returncode == 0, done.stdout + done.stderr
 
 
+@pytest.mark.slow
+def test_a_failure_that_needs_an_edit_and_an_omitted_object_is_dismissed(wavetank, tmp_path):
+    write_project(tmp_path, "reads a workload for an edit", has_web=True)
+    limits = ("--faults", "none", "--user-operations", "apply", "--steps", "300")
+    done = wavetank(*HUNT, *limits)
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
 NO_ERRORS = """
 @history("kube", sees=(Answered,), by=("store-controller",))
 def controller_gets_no_error(memory, answer):

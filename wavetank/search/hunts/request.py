@@ -339,6 +339,7 @@ class HuntRequest:
                 timelines,
                 reports_untested=True,
                 begin=self._begin,
+                dismisses=self._dismisses,
                 plays_shipped=self.is_first_task and self.model.name in TRACE_MODELS,
             ),
             samples=self.samples,
@@ -380,6 +381,14 @@ class HuntRequest:
         from wavetank.search.hunts.controller_search import applicable_start
 
         return applicable_start(checker, self.config, config)
+
+    def _dismisses(self, run: Run[Any]) -> bool:
+        """Return whether a run has failed only for lack of what a small cluster leaves out."""
+        if run.config not in self.own:
+            return False
+        from wavetank.search.hunts.controller_search import is_due_to_omissions
+
+        return is_due_to_omissions(run, self.config)
 
 
 def _plan_scenarios(model: Model[Any], constraints: ConfigConstraints) -> ScenarioPlan | None:

@@ -96,6 +96,7 @@ class ControllerSearch:
         self._counts = RunCounts()
         self._planned = 0
         self._walked = 0
+        self._is_small = True
         self._checked: set[str] = set()
         self._whole_cluster = cache(self._build_whole_cluster)
 
@@ -124,6 +125,7 @@ class ControllerSearch:
             return None
         checker = Checker.of(model, filterfalse(is_user_invariant, self._whole.checker.invariants))
         starts = [applicable_start(checker, whole, each) for each in configs]
+        self._is_small &= all(each.config in configs for each in starts)
         applicable = {id(each.config): self._applicable(claims, each.config) for each in starts}
         for run in self._runs(starts, wanted):
             self._counts.add_walk(run, has_own_config=False)
@@ -244,8 +246,9 @@ class ControllerSearch:
         totals = self._test.totals
         totals.counts.add_worker(self._counts)
         names = join_first([each.name for each in all_custom_controllers()], MAX_NAMED)
+        cluster = "a small cluster" if self._is_small else "the whole cluster"
         note = (
-            f"sampled: {names} in a small cluster ({format_count(self._planned, 'planned run')} "
+            f"sampled: {names} in {cluster} ({format_count(self._planned, 'planned run')} "
             f"and a random walk of {self._walked:,} steps"
         )
         if unchecked := sorted(self._deadlines.keys() - self._checked):
