@@ -11,6 +11,7 @@ from typing import Any
 
 from wavetank.invariants.invariant import eventually
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
+from wavetank.invariants.kube.oracle.public_facts import stays_off
 from wavetank.model.api.service import EndpointSlice, Service, ServicePort
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.machines.forwarding import ServiceChain
@@ -122,7 +123,7 @@ def kube_proxy_rules_converge(plane: ControlPlane) -> Iterator[str]:
         for destination, port, is_local in service_frontends(service):
             frontends[destination] = (port, slices, is_local)
     for node, machine in plane.machines.items():
-        if machine.gone:
+        if stays_off(plane, node):
             continue
         chains = machine.forwarding.chains
         hints = topology_hints_for(machine.node.metadata.labels, node)
