@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.stateful.apps import node, run_test
+from tests.stateful.apps import deployment, node, run_test
 from wavetank.stateful import NetworkMachine, procedure
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore::UserWarning")]
@@ -36,3 +36,14 @@ def test_a_node_that_is_shut_down_needs_no_forwarding_rules(app, only_singles):
             assert self.workers.shut_down("n2")
 
     assert "shut_down" in run_test(Network)
+
+
+def test_a_daemon_pod_that_has_ended_is_deleted_although_it_is_ready(start):
+    daemons = deployment().replace("Deployment", "DaemonSet").replace("replicas: 2", "")
+    cluster = start(daemons.replace("strategy", "updateStrategy"))
+    first, second = cluster.state.pods_of("web")
+    assert cluster.inject("crash_process", f"kubelet-{first.spec.node_name}")
+    set_status(cluster, first, conditions=[{"type": "Ready", "status": "False"}])
+    set_status(cluster, second, phase="Failed")
+    cluster.run_for(10)
+    assert second.metadata.uid not in {each.metadata.uid for each in cluster.state.objects("Pod")}

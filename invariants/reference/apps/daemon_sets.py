@@ -206,8 +206,8 @@ def daemonset_update_respects_max_unavailable(
     """
     # gone holds the nodes whose available pod this sync has already deleted.
     view, pod = seen.view, seen.view.get(Pod, key)
-    if pod is None:
-        return gone
+    if pod is None or pod.status.phase in TERMINAL_PHASES:
+        return gone  # an ended pod is deleted even if its status still says Ready
     if any(is_active_for(owner, each) for each in view.managed_by(Pod, ORPHAN_INDEX_KEY)):
         return gone  # it may have just adopted them
     pods = [each for each in controlled_pods(view, owner) if not is_deleting(each)]
