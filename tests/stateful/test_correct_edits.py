@@ -47,3 +47,18 @@ def test_a_daemon_pod_that_has_ended_is_deleted_although_it_is_ready(start):
     set_status(cluster, second, phase="Failed")
     cluster.run_for(10)
     assert second.metadata.uid not in {each.metadata.uid for each in cluster.state.objects("Pod")}
+
+
+def test_deployments_that_compare_their_hashes_roll_out(start):
+    spread = """
+      topologySpreadConstraints:
+      - topologyKey: kubernetes.io/hostname
+        maxSkew: 1
+        whenUnsatisfiable: ScheduleAnyway
+        labelSelector: {matchExpressions: [{key: app, operator: Exists}]}
+        matchLabelKeys: [pod-template-hash]"""
+    cluster = start(deployment("web", 1, pod=spread), deployment("api", 1, pod=spread))
+    for version in range(2, 6):
+        assert cluster.kubectl.set_image("web", f"web:v{version}")
+        assert cluster.kubectl.rollout_status("web")
+    assert cluster.state.get("Deployment", "web").status.collision_count

@@ -111,7 +111,7 @@ def _expected_progress_reason(sync: DeploymentSync, status: DeploymentStatus) ->
     if owner.spec.progress_deadline_seconds == NO_PROGRESS_DEADLINE:
         return reason if sync.creates else None
     if sync.creates:
-        response = sync.answers[0].response
+        response = sync.creation
         if response.reason == "AlreadyExists":
             return reason
         return CREATED if response.ok else CREATE_FAILED
@@ -158,7 +158,7 @@ def deployment_sync_updates_progressing_reason(
         )
     elif sync.owner.spec.progress_deadline_seconds == NO_PROGRESS_DEADLINE:
         return  # a creation then writes no status, which may keep an earlier condition
-    elif sync.creates and sync.answers[0].response.ok and status.updated_replicas:
+    elif sync.creates and sync.creation.ok and status.updated_replicas:
         yield f"{seen.sentence()}, but still counts the previous template's pods as updated"
     elif actual is not None and reason == UPDATED and has_progressed(sync.owner.status, status):
         if (

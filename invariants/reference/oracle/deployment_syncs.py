@@ -16,7 +16,7 @@ from wavetank.invariants.reference.oracle.workload_syncs import (
 )
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.workloads import Deployment, ReplicaSet
-from wavetank.model.apiserver.requests import Create, Update, UpdateStatus
+from wavetank.model.apiserver.requests import Create, Response, Update, UpdateStatus
 from wavetank.model.client.observed import Answered, ReconcileRan
 from wavetank.model.client.view import View
 from wavetank.model.identity_cache import memoize_last_call
@@ -61,6 +61,11 @@ class DeploymentSync:
     manages_replica_sets: bool
     creates: bool
     has_failed: bool
+
+    @property
+    def creation(self) -> Response:
+        """The response to the request for a new ReplicaSet, if the sync ``creates`` one."""
+        return responses_to_request_type(self.answers, Create, ReplicaSet.kind)[0].response
 
     @property
     def recreates(self) -> bool:
