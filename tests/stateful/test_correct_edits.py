@@ -62,3 +62,33 @@ def test_deployments_that_compare_their_hashes_roll_out(start):
         assert cluster.kubectl.set_image("web", f"web:v{version}")
         assert cluster.kubectl.rollout_status("web")
     assert cluster.state.get("Deployment", "web").status.collision_count
+
+
+DATABASE = """
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: db}
+spec:
+  selector: {matchLabels: {app: db}}
+  template:
+    metadata: {labels: {app: db}}
+    spec: {containers: [{name: db, image: "db:v1", volumeMounts: [{name: data, mountPath: /d}]}]}
+  volumeClaimTemplates:
+  - metadata: {name: data}
+    spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
+"""
+
+
+@pytest.mark.parametrize("way", ["taint", "status"])
+def test_a_user_may_force_a_volume_from_a_node_that_still_counts_as_ready(start, way):
+    cluster = start(DATABASE)
+    name = cluster.state.get("Pod", "db-0").spec.node_name
+    assert cluster.inject("cut_node", name) and cluster.kubectl.cordon(name)
+    if way == "taint":
+        taint = {"key": "node.kubernetes.io/out-of-service", "effect": "NoExecute"}
+        assert cluster.kubectl.patch(f"node/{name}", {"spec": {"taints": [taint]}})
+    else:
+        set_status(cluster, f"node/{name}", volumesInUse=None)
+    assert cluster.kubectl.delete("pod/db-0", force=True)
+    cluster.run_for(20)
+    assert [pod.spec.node_name != name for pod in cluster.state.ready_pods("db")] == [True]

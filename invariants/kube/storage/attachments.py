@@ -48,6 +48,12 @@ def volumes_in_use(node: Node) -> set[str]:
     return set(node.status.rest.get("volumesInUse") or ())
 
 
+def allows_forced_detach(node: Node) -> bool:
+    """Return whether the controller may detach a volume that the node reports in use."""
+    is_out_of_service = any(e.key == "node.kubernetes.io/out-of-service" for e in node.spec.taints)
+    return is_out_of_service or node.status.ready != "True"
+
+
 def mounted_or_mounting_volumes(machine: Machine) -> set[str]:
     """Return the volumes that the kubelet has mounted or is about to mount."""
     return {name for sandbox in machine.pods.values() for name in sandbox.volumes}
@@ -132,14 +138,19 @@ def detached_while_mounted(
 ) -> Iterator[str]:
     """The volumes that were force-detached, or whose Node object was deleted.
 
-    Also those that the next pod had claimed when a kubelet's report of their unmount arrived.
+    Also those that the next pod had claimed when a kubelet's report of their unmount arrived, and
+    those that a user has removed from a Node's status.
     """
     if seen.kind == Node.kind and seen.verb == "updated":
         yield from volumes_unlisted_while_mounted(seen, after)
     if seen.kind == Node.kind and seen.verb == "deleted":
         yield from attached_volumes(seen.obj)
-    elif seen.kind == Node.kind and seen.before and seen.before.status.ready != "True":
-        yield from attached_volumes(seen.before) - attached_volumes(seen.obj)
+    elif seen.kind == Node.kind and seen.before:
+        is_edited = not seen.by.startswith((KUBELET_PREFIX, ATTACH_DETACH_CONTROLLER))
+        if is_edited or allows_forced_detach(seen.before):
+            yield from attached_volumes(seen.before) - attached_volumes(seen.obj)
+        if is_edited:
+            yield from volumes_in_use(seen.before) - volumes_in_use(seen.obj)
 
 
 @always(

@@ -17,6 +17,7 @@ from wavetank.invariants.kube.oracle.state import sandboxes_by_node, was_fault_i
 from wavetank.invariants.kube.oracle.volumes import has_volume_binder
 from wavetank.invariants.kube.storage.attachments import (
     ATTACH_DETACH_CONTROLLER,
+    allows_forced_detach,
     attached_volumes,
     mounted_or_mounting_volumes,
     volumes_in_use,
@@ -58,8 +59,7 @@ def safe_detach_was_bypassed(
     if seen.verb == "deleted":
         bypassed = attached_volumes(old) | volumes_in_use(old)
     elif seen.by.startswith(ATTACH_DETACH_CONTROLLER):
-        is_in_service = all(e.key != "node.kubernetes.io/out-of-service" for e in old.spec.taints)
-        bypassed = set() if old.status.ready == "True" and is_in_service else detached
+        bypassed = detached if allows_forced_detach(old) else set()
     elif seen.by.startswith(KUBELET_PREFIX) and seen.key in after.machines:
         bypassed = volumes_unlisted_while_mounted(seen, after)
     else:
