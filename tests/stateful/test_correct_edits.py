@@ -92,3 +92,11 @@ def test_a_user_may_force_a_volume_from_a_node_that_still_counts_as_ready(start,
     assert cluster.kubectl.delete("pod/db-0", force=True)
     cluster.run_for(20)
     assert [pod.spec.node_name != name for pod in cluster.state.ready_pods("db")] == [True]
+
+
+def test_the_api_server_stamps_a_patch_of_a_volumes_phase(start):
+    cluster = start(DATABASE)
+    cluster.run_for(5)
+    set_status(cluster, cluster.state.objects("PersistentVolume")[0], phase="Available")
+    cluster.run_for(5)
+    assert cluster.state.objects("PersistentVolume")[0].status.phase == "Bound"

@@ -187,6 +187,8 @@ def patch_changes_only_named_fields(
             named_paths.append(("spec",))
         if event.kind == "CustomResourceDefinition":  # these follow its spec
             named_paths += [("status", "acceptedNames"), ("status", "storedVersions")]
+        if event.kind == "PersistentVolume" and event.before.status.phase != event.obj.status.phase:
+            named_paths.append(("status", "lastPhaseTransitionTime"))
         if event.kind == "Secret":  # the server merges stringData into data
             named_paths += [("data", *e[1:]) for e in named_paths if e[:1] == ("stringData",)]
         if event.kind == "Pod" and any(each[:2] in _POD_ADDRESS_PATHS for each in named_paths):
