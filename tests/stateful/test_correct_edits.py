@@ -3,6 +3,7 @@
 import pytest
 
 from tests.stateful.apps import deployment, node, run_test
+from wavetank import Behaviour, encode_object
 from wavetank.stateful import NetworkMachine, procedure
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore::UserWarning")]
@@ -100,3 +101,45 @@ def test_the_api_server_stamps_a_patch_of_a_volumes_phase(start):
     set_status(cluster, cluster.state.objects("PersistentVolume")[0], phase="Available")
     cluster.run_for(5)
     assert cluster.state.objects("PersistentVolume")[0].status.phase == "Bound"
+
+
+def job(**spec):
+    pod = {"restartPolicy": "Never", "containers": [{"name": "main", "image": "work:v1"}]}
+    spec["template"] = {"spec": pod}
+    return {"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": "work"}, "spec": spec}
+
+
+CRITERIA_MET = {"type": "SuccessCriteriaMet", "status": "True"}
+
+
+@pytest.mark.parametrize(
+    ("spec", "status", "outcome"),
+    [
+        ({}, {"succeeded": 2}, "Complete"),
+        ({"backoffLimit": 1}, {"failed": 2}, "Failed"),
+        ({"completionMode": "Indexed"}, {"succeeded": 2, "completedIndexes": "1,2"}, "Complete"),
+        ({"managedBy": "example.com/queue"}, {"conditions": [CRITERIA_MET]}, "SuccessCriteriaMet"),
+    ],
+)
+def test_a_job_builds_on_the_status_that_a_user_writes(start, spec, status, outcome):
+    cluster = start(SERVICE, behaviours={"work:v1": Behaviour(ends_after=10)})
+    assert cluster.kubectl.apply(job(completions=3, **spec))
+    cluster.run_for(2)
+    set_status(cluster, "job/work", **status)
+    cluster.run_for(15)
+    assert cluster.state.get("Job", "work").status.conditions[-1].type == outcome
+
+
+def test_a_kubelet_replaces_the_status_that_a_user_writes(start):
+    cluster = start(deployment(replicas=1))
+    (pod,) = cluster.state.pods_of("web")
+    status = encode_object(pod)["status"]
+    forged = {
+        "startTime": "1970-01-01T01:00:00Z",
+        "hostIP": "192.0.2.9",
+        "containerStatuses": [status["containerStatuses"][0] | {"restartCount": 7}],
+    }
+    set_status(cluster, pod, **forged)
+    cluster.run_for(15)
+    restored = encode_object(cluster.state.pods_of("web")[0])["status"]
+    assert all(restored[name] == status[name] for name in forged)

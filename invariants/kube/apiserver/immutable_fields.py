@@ -29,6 +29,11 @@ from wavetank.invariants.kube.oracle.jobs import find_true_condition, parse_inde
 from wavetank.invariants.kube.oracle.missed_events import pods_restartable_from_stale_status
 from wavetank.invariants.kube.oracle.names import is_built_in_process
 from wavetank.invariants.kube.oracle.state import ApiEvents, was_fault_injected
+from wavetank.invariants.kube.oracle.status_edits import (
+    StatusEdits,
+    edited_status_fields,
+    was_edited,
+)
 from wavetank.invariants.kube.oracle.update_rules import UPDATE_VALIDATION_RULES
 from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import with_subject
@@ -127,7 +132,7 @@ STATUS_FIELD_RULES: Mapping[str, FieldRules] = {
     sees=(ApiEvent,),
     of=tuple(STATUS_FIELD_RULES),
     only=Only(verbs=("updated",)),
-    ghosts=(pods_restartable_from_stale_status,),
+    ghosts=(pods_restartable_from_stale_status, edited_status_fields),
     # Not reported for a pod that a user or the pod garbage collector made terminal.
     unless=pod_terminated_without_its_kubelet,
 )
@@ -137,6 +142,7 @@ def monotonic_status_fields_never_regress(
     after: ControlPlane,
     observed: ApiEvents,
     forgotten: frozenset[str],
+    edits: StatusEdits = frozenset(),
 ) -> Iterator[str]:
     """No component changes a status field that is set once, or takes back one that only advances.
 
@@ -147,7 +153,10 @@ def monotonic_status_fields_never_regress(
     for event in observed:
         if event.before.status is event.obj.status or not is_built_in_process(event.by):
             continue
-        for message in forbidden_changes(event, {"status": STATUS_FIELD_RULES[event.kind]}):
+        rules = STATUS_FIELD_RULES[event.kind]
+        if edits:
+            rules = {name: rules[name] for name in rules if not was_edited(edits, event.uid, name)}
+        for message in forbidden_changes(event, {"status": rules}):
             if event.uid not in forgotten and not _may_predate_stored_status(after, event):
                 yield with_subject(event.uid, message)
 

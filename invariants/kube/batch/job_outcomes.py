@@ -11,6 +11,7 @@ from operator import attrgetter
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.jobs import (
+    COUNT_FIELDS,
     JOB_DOCS,
     has_tracking_finalizer,
     interim_condition,
@@ -25,6 +26,11 @@ from wavetank.invariants.kube.oracle.public_facts import (
     requests_in_flight,
 )
 from wavetank.invariants.kube.oracle.state import has_leader_election
+from wavetank.invariants.kube.oracle.status_edits import (
+    StatusEdits,
+    edited_status_fields,
+    was_edited,
+)
 from wavetank.invariants.topics import Only
 from wavetank.invariants.triggers import TriggerResult, trigger
 from wavetank.model.api.batch import Job, JobStatus
@@ -127,7 +133,7 @@ def job_controller_may_resume_from_stale_pods(
     sees=(ApiEvent,),
     of=(Job.kind,),
     only=_STATUS_UPDATES,
-    ghosts=(countable_job_pods,),
+    ghosts=(countable_job_pods, edited_status_fields),
     unless=job_controller_may_resume_from_stale_pods,
 )
 def job_counts_do_not_exceed_finished_pods(
@@ -136,9 +142,12 @@ def job_counts_do_not_exceed_finished_pods(
     after: ControlPlane,
     observed: tuple[ApiEvent, ...],
     known: PodOutcomes,
+    edits: StatusEdits = frozenset(),
 ) -> Iterator[str]:
     """A Job never reports more succeeded or failed pods than it has had."""
     for event in observed:
+        if was_edited(edits, event.uid, *COUNT_FIELDS):
+            continue
         earlier = _reported_pod_counts(event.before.status)
         for outcome, count in _reported_pod_counts(event.obj.status).items():
             if count > earlier[outcome] and count > (
@@ -155,7 +164,7 @@ def job_counts_do_not_exceed_finished_pods(
     sees=(ApiEvent,),
     of=(Job.kind,),
     only=_STATUS_UPDATES,
-    ghosts=(countable_job_pods,),
+    ghosts=(countable_job_pods, edited_status_fields),
     unless=job_controller_may_resume_from_stale_pods,
 )
 def job_finishes_only_when_its_criteria_are_met(
@@ -164,12 +173,15 @@ def job_finishes_only_when_its_criteria_are_met(
     after: ControlPlane,
     observed: tuple[ApiEvent, ...],
     known: PodOutcomes,
+    edits: StatusEdits = frozenset(),
 ) -> Iterator[str]:
     """A Job succeeds only with enough completions, and fails for a limit only once it is reached.
 
     Success policies, failure policies and restarts of containers are not checked.
     """
     for event in observed:
+        if was_edited(edits, event.uid, *COUNT_FIELDS):
+            continue
         job, spec, old_status = event.obj, event.obj.spec, event.before.status
         outcome = interim_condition(job.status) or terminal_condition(job.status)
         if outcome is None or interim_condition(old_status) or terminal_condition(old_status):

@@ -21,6 +21,11 @@ from wavetank.invariants.kube.oracle.state import (
     updated_objects,
     was_fault_injected,
 )
+from wavetank.invariants.kube.oracle.status_edits import (
+    StatusEdits,
+    edited_status_fields,
+    was_edited,
+)
 from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
@@ -97,7 +102,7 @@ def _is_mirror_after_node_crash(plane: ControlPlane, pod: Pod) -> bool:
     source="Kubernetes documentation: Pod lifecycle",
     sees=(ApiEvent,),
     of=("Pod",),
-    ghosts=(pods_restartable_from_stale_status,),
+    ghosts=(pods_restartable_from_stale_status, edited_status_fields),
     unless=pod_terminated_without_its_kubelet,
 )
 def container_restart_count_never_decreases(
@@ -106,6 +111,7 @@ def container_restart_count_never_decreases(
     after: ControlPlane,
     observed: ApiEvents,
     forgotten: frozenset[str] = frozenset(),
+    edits: StatusEdits = frozenset(),
 ) -> Iterator[str]:
     """A container's restartCount never decreases.
 
@@ -118,6 +124,8 @@ def container_restart_count_never_decreases(
         if not isinstance(new, Pod) or (
             event.is_abandoned and event.writer == f"kubelet-{new.spec.node_name}"
         ):
+            continue
+        if was_edited(edits, event.uid, "containerStatuses", "initContainerStatuses"):
             continue
         counts = {each.name: each.restart_count for each in container_statuses(old)}
         for each in container_statuses(new):

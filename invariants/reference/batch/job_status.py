@@ -13,6 +13,7 @@ from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import history, transition
 from wavetank.invariants.kube.batch.job_status import reported_counts, updated_jobs
 from wavetank.invariants.kube.oracle.jobs import (
+    COUNT_FIELDS,
     JOB_DOCS,
     find_true_condition,
     has_tracking_finalizer,
@@ -30,6 +31,11 @@ from wavetank.invariants.kube.oracle.ownership import (
 )
 from wavetank.invariants.kube.oracle.pods import is_active, is_ready, is_terminal
 from wavetank.invariants.kube.oracle.state import is_not_a_replica_set_pod_write, was_fault_injected
+from wavetank.invariants.kube.oracle.status_edits import (
+    StatusEdits,
+    edited_status_fields,
+    was_edited,
+)
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.topics import Only
 from wavetank.model.api.batch import Job
@@ -186,7 +192,7 @@ def _record_recounted_pods(
     "kube",
     source=f"{JOB_DOCS}, tracking with finalizers; kubernetes/kubernetes issue 105200",
     sees=(ApiEvent,),
-    ghosts=(finished_job_pods,),
+    ghosts=(finished_job_pods, edited_status_fields),
     of=("Job",),
 )
 def job_counts_each_pod_once(
@@ -195,6 +201,7 @@ def job_counts_each_pod_once(
     after: ControlPlane,
     observed: tuple[ApiEvent, ...],
     ended: FinishedPods,
+    edits: StatusEdits = frozenset(),
 ) -> Iterator[str]:
     """A Job never reports more succeeded or failed pods than there have been.
 
@@ -203,6 +210,8 @@ def job_counts_each_pod_once(
     """
     for name, job, _ in updated_jobs(tuple(each for each in observed if each.by != KUBECTL)):
         uid, counts = job.metadata.uid, reported_counts(job.status)
+        if was_edited(edits, uid, *COUNT_FIELDS):
+            continue
         for outcome, count, pods in (
             ("succeeded", counts[0], ended.well),
             ("failed", counts[1], ended.badly),
@@ -219,7 +228,7 @@ def job_counts_each_pod_once(
     "kube",
     source=f"{JOB_DOCS}, parallel execution, backoff failure policy, termination",
     sees=(ApiEvent,),
-    ghosts=(finished_job_pods,),
+    ghosts=(finished_job_pods, edited_status_fields),
     of=("Job",),
 )
 def job_complete_or_failed_condition_is_justified(
@@ -228,14 +237,19 @@ def job_complete_or_failed_condition_is_justified(
     after: ControlPlane,
     observed: tuple[ApiEvent, ...],
     ended: FinishedPods,
+    edits: StatusEdits = frozenset(),
 ) -> Iterator[str]:
     """A Job completes only with enough succeeded pods, and fails only for a limit that applies.
 
     The spec counts as it is when the outcome is first reported. A Job that completes by its success
     policy is exempt.
     """
-    for name, job, old_status in updated_jobs(observed):
+    for name, job, old_status in updated_jobs(
+        tuple(each for each in observed if each.by != KUBECTL)
+    ):
         spec, uid = job.spec, job.metadata.uid
+        if was_edited(edits, uid, *COUNT_FIELDS):
+            continue
         if interim_condition(old_status) or terminal_condition(old_status):
             continue
         complete, failed = (

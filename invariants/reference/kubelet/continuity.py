@@ -23,6 +23,11 @@ from wavetank.invariants.kube.oracle.pods import (
 from wavetank.invariants.kube.oracle.probes import simulate_probes
 from wavetank.invariants.kube.oracle.public_facts import process_clock
 from wavetank.invariants.kube.oracle.state import sandboxes_by_node
+from wavetank.invariants.kube.oracle.status_edits import (
+    StatusEdits,
+    edited_status_fields,
+    was_edited,
+)
 from wavetank.invariants.reference.kubelet.resizes import find_resize_status_errors
 from wavetank.invariants.reference.oracle.kubelet_syncs import synced_pod_of, view_for_pod_sync
 from wavetank.invariants.topics import Only
@@ -106,9 +111,14 @@ def _find_sandbox_disruptions(pod: Pod, old: Sandbox, new: Sandbox, now: int) ->
     sees=(Asked,),
     by=(KUBELET_PREFIX,),
     only=Only(requests=(UpdateStatus,)),
+    ghosts=(edited_status_fields,),
 )
 def kubelet_status_write_loses_nothing(
-    before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Asked, ...]
+    before: ControlPlane,
+    action: Action,
+    after: ControlPlane,
+    observed: tuple[Asked, ...],
+    edits: StatusEdits = frozenset(),
 ) -> Iterator[str]:
     """A kubelet's status write keeps the fields that others own, also for a rejected pod or a Node.
 
@@ -127,7 +137,7 @@ def kubelet_status_write_loses_nothing(
         ):
             cached, stored = event.view.get(Pod, key_of(obj)), after.object(Pod.kind, key_of(obj))
             if cached and cached == stored and obj.metadata.uid:
-                errors += _find_lost_pod_status(cached, obj)
+                errors += _find_lost_pod_status(cached, obj, edits)
             sandbox = sandbox_of(after.machines[node], obj) or sandbox_of(
                 before.machines[node], obj
             )
@@ -154,13 +164,15 @@ def _find_lost_node_status(old: Node, new: Node) -> Iterator[str]:
         yield "it changes fields that it does not own"
 
 
-def _find_lost_pod_status(old: Pod, new: Pod) -> Iterator[str]:
+def _find_lost_pod_status(old: Pod, new: Pod, edits: StatusEdits) -> Iterator[str]:
     old_types, new_types = ([each.type for each in pod.status.conditions] for pod in (old, new))
     for name in sorted({*old_types} - {*new_types, "PodResizePending"}):
         yield f"it drops the condition {name}"
     if len(new_types) - len({*new_types}) > len(old_types) - len({*old_types}):
         yield "it lists a condition twice"
     for name, value in old.status.rest.items():
+        if name in ("hostIP", "hostIPs") and was_edited(edits, old.metadata.uid, name):
+            continue  # the kubelet puts its own address back
         if name not in _KUBELET_STATUS_FIELDS and new.status.rest.get(name) != value:
             yield f"it changes status.{name}"
     if old.status.pod_ip and not new.status.pod_ip:
