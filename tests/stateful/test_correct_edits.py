@@ -143,3 +143,13 @@ def test_a_kubelet_replaces_the_status_that_a_user_writes(start):
     cluster.run_for(15)
     restored = encode_object(cluster.state.pods_of("web")[0])["status"]
     assert all(restored[name] == status[name] for name in forged)
+
+
+def test_endpoints_list_a_pod_that_has_an_address_but_no_node(start):
+    cluster = start(SERVICE, deployment(replicas=0, pod="\n      schedulerName: other"))
+    assert cluster.kubectl.scale("web", 1)
+    cluster.run_for(1)
+    ready = [{"type": "Ready", "status": "True"}]
+    set_status(cluster, cluster.state.pods_of("web")[0], podIP="192.0.2.9", conditions=ready)
+    cluster.run_for(1)
+    assert "192.0.2.9" in str(encode_object(cluster.state.get("Endpoints", "web")))

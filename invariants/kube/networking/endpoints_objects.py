@@ -54,7 +54,7 @@ def _expected_addresses(service: Service, pods: Iterable[Pod]) -> Iterator[tuple
         address = (
             pod.status.pod_ip,
             pod.metadata.uid,
-            pod.spec.node_name,
+            pod.spec.node_name or None,
             endpoint_hostname(service, pod),
         )
         ports: Iterable[Any] = resolved_ports(service, pod) if service.spec.ports else [None]
