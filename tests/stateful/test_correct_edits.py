@@ -146,10 +146,12 @@ def test_a_kubelet_replaces_the_status_that_a_user_writes(start):
 
 
 def test_endpoints_list_a_pod_that_has_an_address_but_no_node(start):
-    cluster = start(SERVICE, deployment(replicas=0, pod="\n      schedulerName: other"))
-    assert cluster.kubectl.scale("web", 1)
-    cluster.run_for(1)
+    cluster = start(SERVICE, deployment(replicas=1))
+    assert cluster.kubectl.cordon("n1") and cluster.kubectl.cordon("n2")
+    assert cluster.kubectl.scale("web", 2)
+    cluster.run_for(3)
+    (pod,) = (each for each in cluster.state.pods_of("web") if not each.spec.node_name)
     ready = [{"type": "Ready", "status": "True"}]
-    set_status(cluster, cluster.state.pods_of("web")[0], podIP="192.0.2.9", conditions=ready)
-    cluster.run_for(1)
+    set_status(cluster, pod, phase="Running", podIP="192.0.2.9", conditions=ready)
+    cluster.run_for(15)
     assert "192.0.2.9" in str(encode_object(cluster.state.get("Endpoints", "web")))
