@@ -71,6 +71,20 @@ def expected_backends(
     return frozenset(ready or terminating)
 
 
+def has_ambiguous_address(slices: Iterable[EndpointSlice]) -> bool:
+    """Return whether two pods with different conditions share an address, as with hostNetwork.
+
+    kube-proxy keeps one entry for an address, so its rules depend on which of the two that is.
+    """
+    listed = [e for each in slices for e in each.endpoints if e.target_ref and e.addresses]
+    first = {each.addresses[0]: each for each in reversed(listed)}
+    return any(
+        other.target_ref != each.target_ref and other.conditions != each.conditions
+        for each in listed
+        for other in (first[each.addresses[0]],)
+    )
+
+
 TopologyHints = tuple[tuple[str, str], ...]
 """Pairs of (hint field, name) in order of preference: the node, then its zone."""
 
@@ -131,7 +145,8 @@ def kube_proxy_rules_converge(plane: ControlPlane) -> Iterator[str]:
             expected = expected_backends(
                 port, slices, node if is_local else "", () if is_local else hints
             )
-            if chain_backends(chains.get(destination)) != expected or destination not in chains:
+            differs = chain_backends(chains.get(destination)) != expected
+            if destination not in chains or (differs and not has_ambiguous_address(slices)):
                 yield (
                     f"node {node} forwards {destination} to "
                     f"{format_backends(chain_backends(chains.get(destination)))}; expected "

@@ -155,3 +155,11 @@ def test_endpoints_list_a_pod_that_has_an_address_but_no_node(start):
     set_status(cluster, pod, phase="Running", podIP="192.0.2.9", conditions=ready)
     cluster.run_for(15)
     assert "192.0.2.9" in str(encode_object(cluster.state.get("Endpoints", "web")))
+
+
+def test_an_old_and_a_new_pod_may_share_the_address_of_their_node(start):
+    web = deployment(replicas=3, pod="\n      hostNetwork: true")
+    slow = {image: Behaviour(opens_after=4, stops_in=8) for image in ("web:v1", "web:v2")}
+    cluster = start(SERVICE, web, machine=NetworkMachine, behaviours=slow)
+    assert cluster.kubectl.set_image("web", "web:v2")
+    assert cluster.kubectl.rollout_status("web")

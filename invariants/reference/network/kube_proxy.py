@@ -18,6 +18,7 @@ from wavetank.invariants.network.kube_proxy import (
     chain_backends,
     expected_backends,
     format_backends,
+    has_ambiguous_address,
     live_slices_of,
     service_frontends,
     topology_hints_for,
@@ -82,7 +83,7 @@ def kube_proxy_rules_match_cache(
             elif chain_backends(written[address]) not in (
                 backends,
                 *_hinted_backend_sets(port, slices, seen.node, is_local),
-            ):
+            ) and not has_ambiguous_address(slices):
                 yield (
                     f"{seen.sentence()}; expected the backends of {address} to be "
                     f"{format_backends(backends)}, according to kube-proxy's cache"
