@@ -65,7 +65,8 @@ class DeploymentSync:
     @property
     def creation(self) -> Response:
         """The response to the request for a new ReplicaSet, if the sync ``creates`` one."""
-        return responses_to_request_type(self.answers, Create, ReplicaSet.kind)[0].response
+        first: Answered = responses_to_request_type(self.answers, Create, ReplicaSet.kind)[0]
+        return first.response
 
     @property
     def recreates(self) -> bool:
