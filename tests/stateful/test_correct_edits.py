@@ -163,3 +163,37 @@ def test_an_old_and_a_new_pod_may_share_the_address_of_their_node(start):
     cluster = start(SERVICE, web, machine=NetworkMachine, behaviours=slow)
     assert cluster.kubectl.set_image("web", "web:v2")
     assert cluster.kubectl.rollout_status("web")
+
+
+DUMPED_DAEMON = """
+apiVersion: apps/v1
+kind: DaemonSet
+metadata: {name: agent, uid: d1}
+spec:
+  selector: {matchLabels: {app: agent}}
+  template:
+    metadata: {labels: {app: agent}}
+    spec: {containers: [{name: agent, image: "agent:v1"}]}
+---
+apiVersion: v1
+kind: Pod
+metadata:
+  name: agent-x
+  labels: {app: agent}
+  ownerReferences: [{apiVersion: apps/v1, kind: DaemonSet, name: agent, uid: d1, controller: true}]
+spec: {nodeName: n1, containers: [{name: agent, image: "mirror.example.com/agent:v1"}]}
+status: {phase: Running, conditions: [{type: Ready, status: "True"}]}
+"""
+
+
+def test_a_dumped_daemon_pod_may_have_another_image_than_its_template(app, only_singles):
+    class Dumped(app(node("n1"), DUMPED_DAEMON)):
+        built_in_rules = False
+        vary = ()
+
+        @procedure
+        def wait(self):
+            self.run_for(10)
+            assert self.state.get("Pod", "agent-x")
+
+    assert "wait" in run_test(Dumped)

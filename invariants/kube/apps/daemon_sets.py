@@ -22,6 +22,7 @@ from wavetank.invariants.kube.oracle.missed_events import MissedKeys, missed_wak
 from wavetank.invariants.kube.oracle.names import (
     DAEMON_SET_CONTROLLER,
     MAX_DAEMON_SET_NAME_LENGTH,
+    REVISION_HASH_LABEL,
     SCHEDULER_PROCESS,
     TERMINAL_PHASES,
 )
@@ -33,6 +34,7 @@ from wavetank.invariants.kube.oracle.pods import (
     is_active,
     is_terminal,
 )
+from wavetank.invariants.kube.oracle.revisions import revision_data
 from wavetank.invariants.kube.oracle.scheduling import feasible_nodes
 from wavetank.invariants.kube.oracle.stalls import expected_pod_was_never_observed
 from wavetank.invariants.kube.oracle.state import (
@@ -168,6 +170,7 @@ def daemonset_converges_to_one_pod_per_node(
                     must_update
                     and pod not in edited
                     and [c.image for c in pod.spec.containers] != images
+                    and not _was_dumped_as_current(plane, owner, pod)
                 ):
                     yield stuck(
                         pod,
@@ -199,3 +202,12 @@ def daemonset_deletes_old_pod_once_surge_pod_is_available(
                 f"DaemonSet {key_of(owner)} keeps the old pod on node {target_node(pod)}, although "
                 f"its replacement {key_of(pod)} is ready"
             )
+
+
+def _was_dumped_as_current(plane: ControlPlane, owner: DaemonSet, pod: Pod) -> bool:
+    """Return whether a dump's pod has the current revision. A webhook may have set its images."""
+    data, label = revision_data(owner.spec.template), pod.metadata.labels.get(REVISION_HASH_LABEL)
+    return plane.config.adopts_running and any(
+        each.data == data and each.metadata.labels.get(REVISION_HASH_LABEL) == label
+        for each in plane.objects("ControllerRevision")
+    )
