@@ -206,7 +206,8 @@ def daemonset_deletes_old_pod_once_surge_pod_is_available(
 
 def _was_dumped_as_current(plane: ControlPlane, owner: DaemonSet, pod: Pod) -> bool:
     """Return whether a dump's pod has the current revision. A webhook may have set its images."""
-    data, label = revision_data(owner.spec.template), pod.metadata.labels.get(REVISION_HASH_LABEL)
+    data = revision_data(owner.spec.template)
+    label = pod.metadata.labels.get(REVISION_HASH_LABEL)
     return plane.config.adopts_running and any(
         each.data == data and each.metadata.labels.get(REVISION_HASH_LABEL) == label
         for each in plane.objects("ControllerRevision")
