@@ -4,6 +4,8 @@ import pytest
 
 from tests.stateful.apps import deployment, node, run_test
 from wavetank import Behaviour, encode_object
+from wavetank.model.cluster.process_actions import Receive
+from wavetank.model.cluster.servers import ServerReceives
 from wavetank.stateful import NetworkMachine, procedure
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore::UserWarning")]
@@ -155,6 +157,19 @@ def test_endpoints_list_a_pod_that_has_an_address_but_no_node(start):
     set_status(cluster, pod, phase="Running", podIP="192.0.2.9", conditions=ready)
     cluster.run_for(15)
     assert "192.0.2.9" in str(encode_object(cluster.state.get("Endpoints", "web")))
+
+
+def test_a_deleted_object_is_recognized_after_an_edit_has_changed_the_informers(start):
+    cluster = start(SERVICE, deployment(replicas=1))
+    (pod,) = cluster.state.pods_of("web")
+    assert cluster.kubectl.delete(pod, force=True)
+    while not cluster.take(Receive("garbage-collector/Pod")):
+        assert cluster.take(ServerReceives("api-1"))
+    assert cluster.kubectl.patch("endpoints/web", {"subsets": None}, type="merge")
+    name = f"endpointslice/{cluster.state.objects('EndpointSlice', 'default')[-1].metadata.name}"
+    assert cluster.kubectl.delete(name)
+    assert not cluster.kubectl.delete(name)
+    assert cluster.kubectl.last_error.code == 404
 
 
 def test_an_old_and_a_new_pod_may_share_the_address_of_their_node(start):

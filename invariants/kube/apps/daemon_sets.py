@@ -208,7 +208,8 @@ def _was_dumped_as_current(plane: ControlPlane, owner: DaemonSet, pod: Pod) -> b
     """Return whether a dump's pod has the current revision. A webhook may have set its images."""
     data = revision_data(owner.spec.template)
     label = pod.metadata.labels.get(REVISION_HASH_LABEL)
-    return plane.config.adopts_running and any(
+    dumped = {key_of(each) for each in plane.config.running or () if each.kind == Pod.kind}
+    return key_of(pod) in dumped and any(
         each.data == data and each.metadata.labels.get(REVISION_HASH_LABEL) == label
         for each in plane.objects("ControllerRevision")
     )

@@ -15,9 +15,11 @@ from wavetank.invariants.kube.oracle.node_taints import OUT_OF_SERVICE_TAINT
 from wavetank.invariants.kube.oracle.state import was_fault_injected
 from wavetank.invariants.kube.storage.attachments import (
     ATTACH_DETACH_CONTROLLER,
+    allows_forced_detach,
     attached_volumes,
     is_single_node_volume,
     needed_volumes,
+    volumes_in_use,
 )
 from wavetank.invariants.reference.oracle.monitors import (
     applied_to,
@@ -67,16 +69,11 @@ def volume_attached_only_where_needed(node: Node, seen: Asked) -> Iterator[str]:
                     f"{prefix}: it attaches single-node volume {name}, which is still attached to "
                     f"node {other.metadata.name}"
                 )
-    is_in_service = cached.status.ready == "True" and not _is_out_of_service(cached)
     for name in sorted(attached_volumes(cached) - attached_volumes(node)):
         if name in needed:
             yield f"{prefix}: it detaches volume {name}, which a pod on that node still needs"
-        elif is_in_service and name in (cached.status.rest.get("volumesInUse") or ()):
+        elif name in volumes_in_use(cached) and not allows_forced_detach(cached):
             yield f"{prefix}: it detaches volume {name}, which is still in the node's volumesInUse"
-
-
-def _is_out_of_service(node: Node) -> bool:
-    return any(each.key == OUT_OF_SERVICE_TAINT for each in node.spec.taints)
 
 
 @ghost(
@@ -130,7 +127,8 @@ def volume_force_detaches_after_six_minutes(
         for volume in sorted(attached_volumes(cached) - attached_volumes(node)) if cached else ():
             waited = last.view.now - since.get((node.metadata.name, volume), last.view.now)
             is_mounted = volume in (node.status.rest.get("volumesInUse") or ())
-            if is_mounted and waited < MAX_WAIT_FOR_UNMOUNT and not _is_out_of_service(node):
+            is_out_of_service = any(each.key == OUT_OF_SERVICE_TAINT for each in node.spec.taints)
+            if is_mounted and waited < MAX_WAIT_FOR_UNMOUNT and not is_out_of_service:
                 yield f"{last.sentence()}: it force-detaches volume {volume} after only {waited} s"
     sent_nothing = isinstance(first, ReconcileBegan) and isinstance(last, ReconcileRan)
     if not sent_nothing or was_fault_injected(after, "crash process", "skew clock"):

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
-from wavetank.core.runs.run import Run
+from wavetank.core.runs.run import Run, why_not_enabled
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.model.api.meta import KubeObject, key_of
 from wavetank.model.apiserver.requests import Response
@@ -108,9 +108,11 @@ class KubectlSession:
 
 
 def _states_of(run: Run[Any]) -> Iterator[Any]:
+    """Replay a run. A later edit can change a cluster's informers, and so disable an early step."""
     state = Run(run.model, run.config, run.checker).state
     yield state
     for action in run.actions:
-        for _, transition in run.model.transitions(state, action):
-            state = transition.state
-            yield state
+        if why_not_enabled(run.model, state, action) is None:
+            for _, transition in run.model.transitions(state, action):
+                state = transition.state
+                yield state
