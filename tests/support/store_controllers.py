@@ -148,6 +148,13 @@ BODIES = {
     elif found is None:
         yield Create(ConfigMap(ObjectMeta(store.metadata.name)))
 """,
+    "raises on a timer": """
+    if first:
+        yield first
+    if view.now >= 3:
+        raise KeyError("expired")
+    return Reconciled(requeue_after=5)
+""",
     "relies on a workload": """
     web = yield Get(Deployment, "default/web")
     if web.code in (200, 404) and web.obj.spec.replicas and first:

@@ -93,6 +93,14 @@ def test_a_failure_that_needs_an_edit_and_an_omitted_object_is_dismissed(wavetan
     assert done.returncode == 0, done.stdout + done.stderr
 
 
+@pytest.mark.slow
+def test_a_controller_that_raises_only_in_the_recovery_phase_is_reported(wavetank, tmp_path):
+    write_project(tmp_path, "raises on a timer")
+    done = wavetank(*HUNT, "--steps", "200")
+    assert done.returncode == 1, done.stdout + done.stderr
+    assert "expired" in done.stdout
+
+
 NO_ERRORS = """
 @history("kube", sees=(Answered,), by=("store-controller",))
 def controller_gets_no_error(memory, answer):

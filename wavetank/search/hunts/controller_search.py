@@ -27,7 +27,7 @@ from wavetank.model.apiserver.requests import request_target
 from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.identity_cache import memoize_recent_calls
-from wavetank.model.interface import Model, NotEnabled
+from wavetank.model.interface import NotEnabled
 from wavetank.model.program import ProgramError
 from wavetank.search.hunts.configurations import ConfigConstraints
 from wavetank.search.hunts.single_faults import generate_single_fault_runs
@@ -112,7 +112,7 @@ def applicable_start(checker: Checker[Any], whole: Any, small: Any) -> Run[Any]:
         invariant = findings[0].invariant
         if invariant not in checker.invariants:  # a step has raised
             wide = widened(small, whole)
-            if invariant is NO_STEP_RAISES and not _raises(checker.model, wide):
+            if invariant is NO_STEP_RAISES and not _raises(checker, wide):
                 return applicable_start(given, whole, wide)
             break
         if not is_user_invariant(invariant) and fails(invariant, widened(small, whole)):
@@ -181,9 +181,13 @@ def _undisturbed_run(checker: Checker[Any], config: Any) -> Run[Any]:
     return target.run
 
 
-def _raises(model: Model[Any], config: Any) -> bool:
-    """Return whether a step of the undisturbed run raises or hangs."""
-    return bool(_undisturbed_run(Checker.of(model, ()), config).findings)
+def _raises(checker: Checker[Any], config: Any) -> bool:
+    """Return whether a step of the undisturbed run raises or hangs.
+
+    The checker's liveness invariants decide how long that run is.
+    """
+    findings = _undisturbed_run(checker, config).findings
+    return bool(findings) and findings[0].invariant not in checker.invariants
 
 
 def _cluster(config: Any) -> KubeConfig:
