@@ -155,6 +155,13 @@ BODIES = {
         raise KeyError("expired")
     return Reconciled(requeue_after=5)
 """,
+    "raises for ready pods after an edit": """
+    if first:
+        yield first
+    if store.spec["size"] != 2 and view.get(Deployment, "default/web").status.ready_replicas == 2:
+        raise KeyError("resized")
+    return Reconciled(requeue_after=5)
+""",
     "relies on a workload": """
     web = yield Get(Deployment, "default/web")
     if web.code in (200, 404) and web.obj.spec.replicas and first:

@@ -101,6 +101,14 @@ def test_a_controller_that_raises_only_in_the_recovery_phase_is_reported(wavetan
     assert "expired" in done.stdout
 
 
+@pytest.mark.slow
+def test_an_error_that_needs_running_pods_is_not_dismissed(wavetank, tmp_path):
+    write_project(tmp_path, "raises for ready pods after an edit", has_web=True, owns="Deployment")
+    done = wavetank(*HUNT, "--steps", "200")
+    assert done.returncode == 1, done.stdout + done.stderr
+    assert "resized" in done.stdout
+
+
 NO_ERRORS = """
 @history("kube", sees=(Answered,), by=("store-controller",))
 def controller_gets_no_error(memory, answer):

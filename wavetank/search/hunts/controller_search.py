@@ -112,7 +112,7 @@ def applicable_start(checker: Checker[Any], whole: Any, small: Any) -> Run[Any]:
         invariant = findings[0].invariant
         if invariant not in checker.invariants:  # a step has raised
             wide = widened(small, whole)
-            if invariant is NO_STEP_RAISES and not _raises(checker, wide):
+            if invariant is NO_STEP_RAISES and not _has_raised(_undisturbed_run(checker, wide)):
                 return applicable_start(given, whole, wide)
             break
         if not is_user_invariant(invariant) and fails(invariant, widened(small, whole)):
@@ -130,13 +130,16 @@ def is_due_to_omissions(run: Run[Any], whole: Any) -> bool:
     invariant = run.findings[0].invariant
     if invariant is NO_STEP_HANGS:
         return False
-    if invariant is not NO_STEP_RAISES:
-        omitted = _kinds_and_keys(whole) - _kinds_and_keys(run.config)
-        if omitted.isdisjoint(_objects_not_found(run)):
-            return False
+    wide = widened(run.config, whole)
+    if invariant is NO_STEP_RAISES:
+        # Without liveness invariants, the recovery phase would end before pods start there.
+        liveness = Checker.of(run.model, run.checker.of_kind(Kind.EVENTUALLY))
+        return not _has_raised(Run(run.model, wide, liveness).play(run.actions, recovers=True))
+    omitted = _kinds_and_keys(whole) - _kinds_and_keys(run.config)
+    if omitted.isdisjoint(_objects_not_found(run)):
+        return False
     checker = Checker.of(run.model, (each for each in run.checker.invariants if each is invariant))
-    again = Run(run.model, widened(run.config, whole), checker)
-    return not again.play(run.actions, recovers=True).findings
+    return not Run(run.model, wide, checker).play(run.actions, recovers=True).findings
 
 
 def _kinds_and_keys(config: Any) -> set[tuple[str, str]]:
@@ -181,13 +184,9 @@ def _undisturbed_run(checker: Checker[Any], config: Any) -> Run[Any]:
     return target.run
 
 
-def _raises(checker: Checker[Any], config: Any) -> bool:
-    """Return whether a step of the undisturbed run raises or hangs.
-
-    The checker's liveness invariants decide how long that run is.
-    """
-    findings = _undisturbed_run(checker, config).findings
-    return bool(findings) and findings[0].invariant not in checker.invariants
+def _has_raised(run: Run[Any]) -> bool:
+    """Return whether a step of the run has raised or hung."""
+    return bool(run.findings) and run.findings[0].invariant not in run.checker.invariants
 
 
 def _cluster(config: Any) -> KubeConfig:
