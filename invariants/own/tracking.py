@@ -123,8 +123,9 @@ def belongings(
             seen.uid, CreatedObject(controller.name, seen.kind, seen.key, parent, made_for=spec)
         )
     record = made.get(seen.uid)
-    if record is not None and controller is None and _removes_last_owner(seen):
-        record = evolve(record, is_orphaned=True)
+    if record is not None and seen.verb == "updated" and _changes_ownership(seen):
+        is_orphaned = controller is None and not seen.obj.metadata.owner_references
+        record = evolve(record, is_orphaned=is_orphaned)
         made = made.set(seen.uid, record)
     if record is None or record.is_changed or (controller and controller.name == record.by):
         return made
@@ -135,10 +136,8 @@ def belongings(
     return made.set(seen.uid, evolve(record, is_changed=True))
 
 
-def _removes_last_owner(write: ApiEvent) -> bool:
-    if write.verb != "updated":
-        return False
-    return bool(write.before.metadata.owner_references) and not write.obj.metadata.owner_references
+def _changes_ownership(write: ApiEvent) -> bool:
+    return bool(write.before.metadata.owner_references != write.obj.metadata.owner_references)
 
 
 FinalizerOwners = FrozenMap[str, ProcessName]

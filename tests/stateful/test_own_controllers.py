@@ -159,6 +159,7 @@ def test_a_controller_may_need_what_the_small_cluster_lacks(run, tmp_path, style
     result = run(options + ONE_ROOT)
     result.assert_outcomes(passed=1)
     result.stdout.fnmatch_lines([f"*store-controller in {cluster} cluster*"])
+    assert ("failed only for lack of objects" in result.stdout.str()) == (cluster == "a small")
 
 
 READS_AT_START = """

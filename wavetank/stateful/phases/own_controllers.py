@@ -96,6 +96,7 @@ class ControllerSearch:
         self._counts = RunCounts()
         self._planned = 0
         self._walked = 0
+        self._dismissed = 0
         self._is_small = True
         self._checked: set[str] = set()
         self._whole_cluster = cache(self._build_whole_cluster)
@@ -132,11 +133,12 @@ class ControllerSearch:
             self._counts.add_disturbances(run)
             if run.findings:
                 if is_due_to_omissions(run, whole):
+                    self._dismissed += 1
                     continue
                 return shrunk_violation(self._machine, run)
             cluster = applicable[id(run.config)]
             while failure := self._failure_of_claim(run, cluster):
-                if self._remembers_too_much(failure.name, run.config):
+                if self._sees_steps_before_start(failure.name, run.config):
                     warn_if_test_passes(self._machine, f"{failure.name} {ONLY_FROM_COLD_START}")
                     cluster = OtherCluster(run.config, cluster.claims - {failure.name})
                     applicable[id(run.config)] = cluster
@@ -214,11 +216,11 @@ class ControllerSearch:
         small = cluster.config
         whole = widened(small, self._whole.config)
         is_cold = is_before_start(small, self._whole.config)
-        if is_cold and not self._remembers_too_much(claim, small):
+        if is_cold and not self._sees_steps_before_start(claim, small):
             whole = with_cluster_config(whole, max_user_operations=0)
         return OtherCluster(whole, frozenset([claim]))
 
-    def _remembers_too_much(self, claim: str, small: Any) -> bool:
+    def _sees_steps_before_start(self, claim: str, small: Any) -> bool:
         """Return whether a claim's memory has steps from before the test's converged start."""
         remembering = (each.name for each in self._whole.checker.invariants if has_memory(each))
         return is_before_start(small, self._whole.config) and claim in remembering
@@ -253,4 +255,6 @@ class ControllerSearch:
         )
         if unchecked := sorted(self._deadlines.keys() - self._checked):
             note += f", without {join_first(unchecked, MAX_NAMED)}"
+        if self._dismissed:
+            note += f"; {format_count(self._dismissed, 'run')} failed only for lack of objects"
         totals.add_notes([f"{note})"])
