@@ -24,17 +24,17 @@ from wavetank.invariants.selection import selector_matches
 from wavetank.invariants.topics import Only
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.meta import key_of
-from wavetank.model.api.pod import Pod
+from wavetank.model.api.pod import Container, Pod
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.interface import Action
-from wavetank.model.kubelet.declarations import declared_fields
 
 HPA_KIND = HorizontalPodAutoscaler.kind
 HPA_DOCS = "Kubernetes documentation: Horizontal Pod Autoscaling"
 SCALABLE_KINDS = ("Deployment", "ReplicaSet", "StatefulSet")
 HPA_WRITES = Only(verbs=("updated",), writers=(HPA_CONTROLLER,))
 LOAD_PREFIX, USAGE_PREFIX = "load.wavetank.dev/", "usage.wavetank.dev/"
+BEHAVIOUR_PREFIX = "behaviour.wavetank.dev/"
 
 ScalingCheck = Callable[[ApiEvent, Any, Sequence[Any]], str]
 """Given a write, an autoscaler and the objects around it, why it forbids the write, or ""."""
@@ -136,20 +136,29 @@ def _declares_memory(plane: ControlPlane, target: Any, objects: Sequence[Any], n
     A container that has started keeps its memory, so the declarations of the start count too.
     """
     tables = (plane.config.behaviours, *(each.behaviours for each in plane.machines.values()))
+    keys = {key for table in tables for key, each in table.items() if each.memory or each.leaks}
     pods = (
         each
         for each in objects
         if each.kind == Pod.kind and each.metadata.namespace == target.metadata.namespace
         if selector_matches(target.spec.selector, each.metadata.labels)
     )
-    declarations = (
-        declared_fields(table, pod, container)
+    return any(
+        _names_container(key, pod, container)
         for pod in pods
         for container in all_containers(pod.spec)
         if name in (None, container.name)
-        for table in tables
+        for key in keys
     )
-    return any(each.get("memory") or each.get("leaks") for each in declarations)
+
+
+def _names_container(key: str, pod: Pod, container: Container) -> bool:
+    """A ``Behaviour`` is keyed by an image, an annotation, or ``namespace/workload/container``."""
+    annotation = pod.metadata.annotations.get(BEHAVIOUR_PREFIX + container.name)
+    if key in (container.image, f"annotation {annotation}"):
+        return True
+    workload, _, name = key.rpartition("/")
+    return name == container.name and key_of(pod).startswith(workload)
 
 
 def _unavailable_metric_reason(
