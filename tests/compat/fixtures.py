@@ -19,7 +19,11 @@ EIGHTH = Release("1f541766")
 NINTH = Release("a61295ca")
 TENTH = Release("a1107de3")
 ELEVENTH = Release("ded5b004")
-RELEASES = (FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH, EIGHTH, NINTH, TENTH, ELEVENTH)
+TWELFTH = Release("c66818f3")
+RELEASES = (
+    *(FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH),
+    *(SEVENTH, EIGHTH, NINTH, TENTH, ELEVENTH, TWELFTH),
+)
 
 NINTH_SUPPLEMENT = Release("e31bbfa68")
 """A further example database and corpus of 0.8.0. It has no other fixtures."""
