@@ -12,7 +12,7 @@ from typing import Any
 from wavetank.invariants.invariant import eventually
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.public_facts import stays_off
-from wavetank.model.api.service import EndpointSlice, Service, ServicePort
+from wavetank.model.api.service import Endpoint, EndpointSlice, Service, ServicePort
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.machines.forwarding import ServiceChain
 
@@ -77,12 +77,12 @@ def has_ambiguous_address(slices: Iterable[EndpointSlice]) -> bool:
     kube-proxy keeps one entry for an address, so its rules depend on which of the two that is.
     """
     listed = [e for each in slices for e in each.endpoints if e.target_ref and e.addresses]
-    first = {each.addresses[0]: each for each in reversed(listed)}
-    return any(
-        other.target_ref != each.target_ref and other.conditions != each.conditions
-        for each in listed
-        for other in (first[each.addresses[0]],)
-    )
+    first_by_address: dict[str, Endpoint] = {}
+    for each in listed:
+        first = first_by_address.setdefault(each.addresses[0], each)
+        if first.target_ref != each.target_ref and first.conditions != each.conditions:
+            return True
+    return False
 
 
 TopologyHints = tuple[tuple[str, str], ...]

@@ -24,7 +24,7 @@ FAILURE_COUNT_ANNOTATIONS = (
 """The pod annotations with the counted and the ignored earlier failures of its index."""
 
 COUNT_FIELDS = ("succeeded", "failed", "uncountedTerminatedPods", "completedIndexes")
-"""The status fields to which the controller adds each finished pod. It never counts anew."""
+"""The status fields to which the controller adds each finished pod. It never recounts them."""
 
 INITIAL_BACKOFF, MAX_BACKOFF = 10, 600
 """Seconds before a pod is recreated after the first failure, and the limit of their doubling."""

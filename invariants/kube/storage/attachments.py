@@ -17,6 +17,7 @@ from wavetank.invariants.invariant import always
 from wavetank.invariants.kube.oracle.claims import claim_reference
 from wavetank.invariants.kube.oracle.convergence import SECONDS_PER_ROUND
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
+from wavetank.invariants.kube.oracle.node_taints import OUT_OF_SERVICE_TAINT
 from wavetank.invariants.kube.oracle.pods import is_terminal
 from wavetank.invariants.kube.oracle.state import sandboxes_by_node, stored
 from wavetank.invariants.kube.oracle.volumes import VOLUME, claim_keys, has_volume_binder
@@ -50,7 +51,7 @@ def volumes_in_use(node: Node) -> set[str]:
 
 def allows_forced_detach(node: Node) -> bool:
     """Return whether the controller may detach a volume that the node reports in use."""
-    is_out_of_service = any(e.key == "node.kubernetes.io/out-of-service" for e in node.spec.taints)
+    is_out_of_service = any(each.key == OUT_OF_SERVICE_TAINT for each in node.spec.taints)
     return is_out_of_service or node.status.ready != "True"
 
 
