@@ -34,6 +34,7 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.stored_names import (
     stored_attribute,
     stored_default,
+    stored_field_name,
     stored_program_name,
     stored_qualified_name,
 )
@@ -278,15 +279,11 @@ def _attrs_encoder(kind: Any) -> Callable[[Any, _EncodingCache], _Encoding]:
         for index, f in enumerate(required)
         if f.metadata.get("digest") == DIGEST_AS_FUNCTION_NAME
     ]
-    optional = [
-        (
-            stored_attribute(f),
-            stored_default(f),
-            b"LS%d:%b" % (len(f.name.encode()), f.name.encode()),
-        )
-        for f in fields
-        if f.default is not attrs.NOTHING
-    ]
+    optional = []
+    for f in fields:
+        if f.default is not attrs.NOTHING:
+            key = stored_field_name(kind, f.name).encode()
+            optional.append((stored_attribute(f), stored_default(f), b"LS%d:%b" % (len(key), key)))
     name = stored_qualified_name(kind).encode()
     header = b"C%d:%b" % (len(name), name)
 

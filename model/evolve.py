@@ -17,7 +17,6 @@ from typing import Any, TypeAlias, TypeVar
 
 import attrs
 
-from wavetank.model.stored_names import stored_fields
 from wavetank.model.values import WRITABLE_COPIERS
 
 T = TypeVar("T")
@@ -43,10 +42,6 @@ def evolve(value: T, /, **changes: Any) -> T:
     field_count, positions, read_fields = _copy_strategy_for(cls)
     if field_count:
         fields = value.__dict__ | changes  # copies all fields at once
-        if len(fields) != field_count:
-            for name, stored in stored_fields(cls).items():
-                if name in changes:
-                    fields[stored] = fields.pop(name)
         # Any extra entry is an unknown field, or a cached value that may be stale.
         if len(fields) == field_count:
             changed: T = _new(cls)
@@ -75,7 +70,7 @@ def _copy_strategy_for(cls: Any) -> _CopyStrategy:
     if hasattr(cls, "__attrs_post_init__") or not all(f.init and not f.kw_only for f in fields):
         return 0, {}, None
     has_slots = any(type(getattr(cls, f.name, None)) is MemberDescriptorType for f in fields)
-    has_aliases = any(f.alias != f.name and f.alias not in stored_fields(cls) for f in fields)
+    has_aliases = any(f.alias != f.name for f in fields)
     if not (has_slots or has_aliases or any(f.converter or f.validator for f in fields)):
         return len(fields), {}, None
     if len(fields) < 2:  # attrgetter does not return a tuple for a single field

@@ -50,15 +50,8 @@ def records_stated(*names: str, **sources: str) -> Callable[[C], C]:
         cls.__init__ = construct
 
     def decorate(cls: Any) -> Any:
-        earlier_hook = getattr(cls, "__attrs_init_subclass__", None)
-
-        def prepare_subclass(subclass: Any) -> None:
-            if earlier_hook is not None:
-                earlier_hook.__func__(subclass)
-            wrap_constructor(subclass)
-
         wrap_constructor(cls)
-        cls.__attrs_init_subclass__ = classmethod(prepare_subclass)
+        cls.__attrs_init_subclass__ = classmethod(wrap_constructor)
         return cls
 
     return decorate
@@ -67,8 +60,6 @@ def records_stated(*names: str, **sources: str) -> Callable[[C], C]:
 def is_stated(config: Any, name: str) -> bool:
     """Return whether a field that :func:`records_stated` lists was given a value."""
     value = getattr(config, name)
-    if getattr(value, "is_default", False):  # a caller's own default, from ``unless_stated``
-        return False
     return name in config.stated_defaults or value != _declared_default(config.__class__, name)
 
 

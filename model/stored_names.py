@@ -9,22 +9,17 @@ only to wavetank's own code, and their keys must be unique in it.
 from __future__ import annotations
 
 from collections.abc import Mapping
+from functools import cache
 from typing import Any
 
 STORED_FIELDS: Mapping[str, Mapping[str, str]] = {
     "AskFor": {"request_name": "wish"},
     "AskForAll": {"request_name": "wish"},
     "ControlPlane": {"user_operations_left": "wishes"},
-    "Defect": {"model": "layer"},
-    "HuntResult": {"model": "layer"},
     "KubeConfig": {"max_user_operations": "wishes", "rare_user_operations": "rare_wishes"},
-    "Model": {"recovery": "calm"},
-    "OperatorPlan": {"operations": "errands", "faults": "oddities"},
-    "Trace": {"model": "layer"},
-    "Transition": {"state": "world"},
     "VolatileState": {"storage_responses": "told"},
 }
-"""By class, the stored name of each renamed field. ``values.frozen`` applies these rows."""
+"""By class, the stored name of each renamed field."""
 
 STORED_NAMES: Mapping[str, str] = {
     "AccessAttributes": "Access",
@@ -392,9 +387,21 @@ def stored_program_name(program: str) -> str:
     return STORED_NAMES.get(name, name) if _is_built_in(module) else name
 
 
-def stored_fields(cls: type) -> Mapping[str, str]:
-    """Return the stored names of the renamed fields that a class declares."""
-    return STORED_FIELDS.get(cls.__name__, {}) if _is_built_in(cls.__module__) else {}
+@cache
+def stored_field_name(cls: type, name: str) -> str:
+    """Return the name under which a field of a class is stored."""
+    return _renamed_fields(cls).get(name, name)
+
+
+@cache
+def present_field_name(cls: type, stored: str) -> str:
+    """Return the name of the field of a class that is stored under this name."""
+    return next((name for name, each in _renamed_fields(cls).items() if each == stored), stored)
+
+
+def _renamed_fields(cls: type) -> dict[str, str]:
+    bases = (each.__name__ for each in cls.__mro__ if _is_built_in(each.__module__))
+    return {name: stored for each in bases for name, stored in STORED_FIELDS.get(each, {}).items()}
 
 
 def _is_built_in(module: str) -> bool:

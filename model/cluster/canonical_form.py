@@ -63,7 +63,7 @@ EXCLUDED_FIELDS = (
     "admission",
     "mint",
     "clock",
-    "wishes",
+    "user_operations_left",
     "faults",
     "pods",
     "etcd",

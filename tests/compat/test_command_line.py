@@ -6,9 +6,9 @@ import shlex
 from functools import cache
 
 import pytest
+from tests.compat.observe import key_paths
 
 from tests.compat.fixtures import EXHAUSTIVE, FIRST, RELEASES, distinct_releases, frozen, label
-from tests.compat.observe import key_paths
 from tests.compat.release_store import group_by_content
 from wavetank import cli
 from wavetank.plugin import plugin

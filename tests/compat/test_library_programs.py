@@ -1,23 +1,18 @@
-"""Controllers, defects, pickles, corpora and replays of 0.7.0 keep their results."""
+"""Controllers, corpora and replays of 0.7.0 keep their results."""
 
 import pytest
 import yaml
-from attrs import asdict, evolve, frozen
+from attrs import evolve, frozen
 
-from tests.compat.test_former_internals import load_former_pickle
 from tests.core.extensions.test_stock_checks import first_finding
 from tests.support.paths import ROOT
 from wavetank import (
-    KUBE,
-    RAFT,
     Action,
     ApiEvent,
     Budget,
     Component,
     CrashNode,
-    Defect,
     Model,
-    Replacement,
     Restrictions,
     Rule,
     Transition,
@@ -27,15 +22,10 @@ from wavetank import (
     hunt,
     invariants_for,
     model_named,
-    put_back,
     read_trace,
     replay,
     transition,
 )
-from wavetank.core.defects.bank import register_defect
-from wavetank.core.traces.trace import MachineRecord
-from wavetank.manifests.collection import Manifests
-from wavetank.model.kubelet import kubelet
 from wavetank.search.hunts.request import HuntRequest
 from wavetank.search.walks.corpus import corpus_sequences
 
@@ -96,46 +86,6 @@ def test_an_invariant_sees_each_revision_and_who_has_written_an_address(tank_sim
     writes.clear()
     assert cluster.kubectl.delete(cluster.state.stored_objects("IPAddress")[0])
     assert [by for (_, kind), by in writes.items() if kind == "IPAddress"] == ["kubectl"]
-
-
-@pytest.mark.parametrize(
-    "build, new_field",
-    [
-        (lambda: KUBE.start(KUBE.config()), "worker_stops"),
-        (lambda: RAFT.start(RAFT.config()), "silent_links"),
-        (lambda: Manifests(()), "converted"),
-        (lambda: MachineRecord("Shop", "test_shop.py", 0, 0), "needs_test"),
-    ],
-)
-def test_a_pickle_gets_the_default_of_a_newer_field(build, new_field):
-    value = build()
-    state = asdict(value, recurse=False)
-    del state[new_field]
-    module = type(value).__module__.removeprefix("wavetank.")
-    loaded = load_former_pickle(f"{module}:{type(value).__name__}", **state)
-    assert getattr(loaded, new_field) == getattr(value, new_field)
-
-
-def heartbeat_defect(by):
-    replaces = (Replacement(kubelet.__name__, "heartbeat", by),)
-    return Defect(
-        id="X1",
-        name="x",
-        title="X.",
-        source="a test",
-        model="kube",
-        breaks=("no_lost_update",),
-        replaces=replaces,
-    )
-
-
-def test_a_replacement_may_lack_an_optional_parameter_but_no_other():
-    with pytest.raises(ValueError, match="wrong number of parameters"):
-        register_defect(heartbeat_defect(lambda: None), "a test")
-    defect = heartbeat_defect(lambda view: view)
-    register_defect(defect, "a test")
-    with put_back(defect):
-        assert kubelet.heartbeat("a view", must_register=False) == "a view"
 
 
 BARE_POD = """

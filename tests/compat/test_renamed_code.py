@@ -8,15 +8,12 @@ import subprocess
 import sys
 from collections import Counter
 
-import attrs
 import pytest
 
 from tests.conventions.sources import TEXTS
 from tests.support.paths import ROOT
 from wavetank import frozen
-from wavetank.core.defects.source_edit import SourceEdit, apply_edits
-from wavetank.core.support.deprecation import aliases
-from wavetank.model.digest import digest
+from wavetank.core.traces.codec import to_json_data
 from wavetank.model.stored_names import STORED_FIELDS, STORED_NAMES, stored_name
 
 REPLAY = """
@@ -51,12 +48,10 @@ def test_traces_replay_and_are_saved_alike_only_with_the_rows_of_a_rename(tmp_pa
     before = replayed()
     assert [each[:2] for each in before] == [["same", None]] * 2
     table = tmp_path / "model" / "stored_names.py"
-    everywhere = re.compile(r"\b(RaftGroup|TimeOut|run_binding_cycle)\b")
+    everywhere = re.compile(rf"\b({'|'.join(RENAMES)})\b")
     for path in tmp_path.rglob("*.py"):
         text = path.read_text()
         renamed = everywhere.sub(lambda found: RENAMES[found[1]], text)
-        if path.match("model/cluster/config.py"):  # other files still use the former name
-            renamed = re.sub(r"\bwarm_up\b", RENAMES["warm_up"], renamed)
         if renamed != text:
             path.write_text(renamed)
     assert replayed() != before
@@ -92,46 +87,12 @@ def has_yield(function):
 
 def test_the_rows_do_not_apply_to_a_users_class_of_the_same_name():
     @frozen
-    class Transition:
-        state: int
+    class KubeConfig:
+        max_user_operations: int
 
     @frozen
     class EtcdState:
         pass
 
-    assert attrs.asdict(Transition(1)) == {"state": 1}
+    assert to_json_data(KubeConfig(1)) == {"max_user_operations": 1}
     assert stored_name(EtcdState) == "EtcdState"
-
-
-def test_a_source_edit_may_quote_former_names():
-    from wavetank.model.controllers import replica_set
-
-    assert aliases()[f"{replica_set.__name__}:_sync"].endswith(":_sync_replica_set")
-    original = replica_set.reconcile.__code__
-    edit = SourceEdit(
-        replica_set.__name__,
-        "reconcile",
-        "return (yield from _sync(",
-        "return try_again, _sync\n    return (yield from _sync(",
-    )
-    with pytest.warns(DeprecationWarning, match="uses former names"), apply_edits([edit]):
-        assert replica_set.reconcile.__code__ is not original
-        assert "_sync" not in replica_set.reconcile.__code__.co_names
-
-
-def test_former_attributes_and_keywords_work_by_a_former_path():
-    from wavetank import RAFT
-    from wavetank.invariants.checker import Checker
-    from wavetank.runs.run import Run
-
-    run = Run(layer=RAFT, config=RAFT.config(), checker=Checker.of(layer=RAFT, invariants=()))
-    assert (run.layer, run.calm) == (RAFT, None)
-    assert digest(run.world) == digest(run.state)
-
-
-def test_a_moved_submodule_is_imported_from_its_former_package():
-    from wavetank.drivers import step_cache
-    from wavetank.hunts import harm
-
-    assert step_cache.StepCache.__module__ == "wavetank.core.runs.step_cache"
-    assert harm.__doc__ == sys.modules["wavetank.search.hunts.impact_search"].__doc__

@@ -131,10 +131,8 @@ def pytest_collection_modifyitems(config, items):
 
 
 def is_expected(warning):
-    """Tests of weak tests cause WeakPassWarnings, and tests of former names use deprecated ones."""
-    is_compat = (warning.nodeid or "").startswith("tests/compat/")
-    is_deprecation = "DeprecationWarning: wavetank." in warning.message
-    return "WeakPassWarning: " in warning.message or (is_compat and is_deprecation)
+    """Tests of weak tests cause WeakPassWarnings."""
+    return "WeakPassWarning: " in warning.message
 
 
 def tier_summary(stats, durations):

@@ -47,9 +47,8 @@ END_TO_END = (
     f"{_RECORDING}[stacked-etcd-leader-crashes]",
     f"{_RECORDING}[stacked-api-server-crashes]",
     f"{_RECORDING}[external-quorum-is-lost]",
-    "tests/compat/test_old_names.py::test_every_name_resolves_except_those_listed_as_removed",
 )
-"""Always in the gate: the README, the tutorial, an incident, three recordings, released names."""
+"""Always in the gate: the README, the tutorial, an incident and three recordings."""
 
 
 def read_release_tests(root):

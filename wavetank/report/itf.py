@@ -17,7 +17,7 @@ import attrs
 from wavetank.core.defects.bank import put_back
 from wavetank.core.traces.replay import defect_of
 from wavetank.core.traces.trace import Trace
-from wavetank.model.stored_names import stored_name
+from wavetank.model.stored_names import stored_field_name, stored_name
 from wavetank.report.focus import current_evidence
 from wavetank.report.timeline import Step, Timeline
 
@@ -55,7 +55,10 @@ def _encode_itf_state(timeline: Timeline, number: int, objects: dict[str, Any]) 
     action: Any = step.action
     arguments = {} if action is None else attrs.asdict(action, recurse=False)
     picks = {
-        _safe_field_name(name): {"tag": "Some", "value": str(value)}
+        _safe_field_name(stored_field_name(type(action), name)): {
+            "tag": "Some",
+            "value": str(value),
+        }
         for name, value in arguments.items()
     }
     return {
@@ -113,7 +116,7 @@ def to_itf(value: Any) -> Any:
         return {"#tup": []}
     if attrs.has(type(value)):
         fields = (
-            (f.name, getattr(value, f.name))
+            (stored_field_name(type(value), f.name), getattr(value, f.name))
             for f in attrs.fields(type(value))
             if f.eq and f.name != "config"
         )

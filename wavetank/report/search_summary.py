@@ -13,9 +13,11 @@ from wavetank.core.variants.restrictions import fault_label
 from wavetank.invariants.invariant import Kind
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.renamed import name_list_json_keys
+from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.present_rules import missing_rules, with_switches
+from wavetank.model.stored_names import present_field_name
 from wavetank.report.terminal import counterexample_to_json
-from wavetank.search.explore.bounds import DELAY_SEARCH_MODELS, SETTING_LABELS, action_labels
+from wavetank.search.explore.bounds import DELAY_SEARCH_MODELS, action_labels
 from wavetank.search.explore.explore import ExplorationResult
 from wavetank.search.explore.search import SearchOptions, SearchResult
 from wavetank.search.explore.space import SearchProblem
@@ -122,7 +124,7 @@ def _format_settings(config: dict[str, Any], non_default: dict[str, Any]) -> Ite
     value.
     """
     for name, value in config.items():
-        label = SETTING_LABELS.get(name, name)
+        label = present_field_name(KubeConfig, name)
         if name == "faults" and isinstance(value, dict):
             yield from (f"{fault_label(fault)}={limit}" for fault, limit in value.items() if limit)
         elif isinstance(value, dict):

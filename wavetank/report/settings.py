@@ -25,7 +25,7 @@ FIELD_LABELS = {
     "edits": "objects that users may apply",
     "images": "images that users may roll out",
     "scales": "replica counts that users may set",
-    "wishes": "maximum user operations",
+    "max_user_operations": "maximum user operations",
     "faults": "fault limits",
     "watch_window": "watch cache size, in events",
     "warm_up": "warm-up rounds",

@@ -13,6 +13,7 @@ from wavetank.core.support.errors import BadInput, did_you_mean, short_repr
 from wavetank.model.faults import fault_label
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Model
+from wavetank.model.stored_names import stored_field_name
 
 MAX_COUNT = 10_000
 """The maximum for any count in a configuration: members, clients, requests or rounds."""
@@ -52,7 +53,7 @@ def _check_fields(config: Any, defaults: Any, faults: set[str], where: str, path
     for field in attrs.fields(type(config)):
         value = getattr(config, field.name)
         default = getattr(defaults, field.name, None)
-        field_path = f"{path}.{field.name}"
+        field_path = f"{path}.{stored_field_name(type(config), field.name)}"
         if value == default or field.name in _SIZE_FIELDS:
             continue
         if isinstance(value, int) and not isinstance(value, bool):

@@ -28,7 +28,12 @@ from wavetank.model.api.object_codec import decode_object, encode_object, kind_f
 from wavetank.model.api.schema import openapi
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.stated_fields import STATED_DEFAULTS, setting_fields
-from wavetank.model.stored_names import stored_attribute, stored_default, stored_name
+from wavetank.model.stored_names import (
+    stored_attribute,
+    stored_default,
+    stored_field_name,
+    stored_name,
+)
 from wavetank.model.type_structure import unwrap_newtype
 
 _API_CLASSES = frozenset(row.cls for row in KIND_TABLE)
@@ -56,7 +61,7 @@ def to_json_data(value: Any, *, terse: bool = False, hint: Any = None) -> Any:
     if attrs.has(type(value)):
         hints = _type_hints(value.__class__)
         data = {
-            f.name: to_json_data(
+            stored_field_name(type(value), f.name): to_json_data(
                 getattr(value, stored_attribute(f)), terse=terse, hint=hints[f.name]
             )
             for f in setting_fields(type(value))
@@ -261,17 +266,18 @@ def _build_union(kind: Any, data: Any, where: str, path: str) -> Any:
 
 def _build_object(kind: Any, data: Any, where: str, path: str) -> Any:
     check_type(dict, data, where, path)
-    fields = {f.name: f for f in setting_fields(kind) if f.init}
+    fields = {stored_field_name(kind, f.name): f for f in setting_fields(kind) if f.init}
     required = (name for name, each in fields.items() if each.default is attrs.NOTHING)
     check_field_names(data, fields, required, where, path)
     hints = _type_hints(kind)
     values = {
-        name: from_json_data(hints[name], value, where, f"{path}.{name}")
+        fields[name].name: from_json_data(hints[fields[name].name], value, where, f"{path}.{name}")
         for name, value in data.items()
     }
     if hasattr(kind, STATED_DEFAULTS):
         values[STATED_DEFAULTS] = ()  # the keywords after this one do not count as stated
-    for name, each in fields.items():
+    for each in fields.values():
+        name = each.name
         if convert := each.metadata.get("from_stored"):
             values[name] = convert(values.get(name, each.default))
         elif stored_default(each) is not each.default:

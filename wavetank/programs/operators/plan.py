@@ -46,8 +46,12 @@ def attach_plan(trace: Trace, plan: OperatorPlan, operator: str) -> Trace:
         )
         for each in plan.operations
     )
-    plan = evolve(plan, operations=tuple(operations))
-    made_by = {**trace.made_by, "operator": operator, "plan": to_canonical_json(asdict(plan))}
+    stored = {
+        "seed": plan.seed,
+        "errands": [asdict(each) for each in operations],
+        "oddities": [asdict(each) for each in plan.faults],
+    }
+    made_by = {**trace.made_by, "operator": operator, "plan": to_canonical_json(stored)}
     return evolve(trace, made_by=made_by, driver="operator", seed=plan.seed)
 
 

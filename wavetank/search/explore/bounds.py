@@ -29,6 +29,7 @@ from wavetank.core.variants.restrictions import (
 from wavetank.invariants.invariant import Invariant
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Model, Rule
+from wavetank.model.stored_names import stored_field_name
 from wavetank.search.explore.space import ActionFilter, SearchProblem, StateBound
 
 UNBOUNDED_ACTIONS = ("tick", "pass_time", "pass_until_due", "raft.tick", "raft.pass_time")
@@ -41,9 +42,6 @@ DELAY_SEARCH_MODELS = ("kube", "network")
 CLUSTER_MODELS = ("kube", "network", "full")
 CLUSTER_SIZE_BOUND_NAMES = ("nodes", "replicas", "pods")
 """Cluster size bounds: identical nodes, Deployment replicas, bare pods on the first node."""
-
-SETTING_LABELS = {"wishes": "max_user_operations", "rare_wishes": "rare_user_operations"}
-"""The names that users see for configuration fields, where they differ. Both are accepted."""
 
 GROWTH_MEASURES: dict[str, Callable[[Any], int]] = {
     "objects": lambda plane: len(plane.store.keys),
@@ -173,7 +171,7 @@ def _parse_action_filter(model: Model[Any], option: str, text: str) -> ActionFil
             f"{option} {truncate_name(name)}: the {model.name} model has no such action"
             f"{did_you_mean(name, labelled)}; `wavetank models {model.name}` lists them"
         )
-    known = attrs.fields_dict(kinds[name])
+    known = [stored_field_name(kinds[name], each) for each in attrs.fields_dict(kinds[name])]
     assignments = [word.partition("=") for word in words]
     if any(field not in known or not values for field, _, values in assignments) or (
         option,
@@ -196,7 +194,8 @@ def _parse_action_filter(model: Model[Any], option: str, text: str) -> ActionFil
 def _check_filter_values(model: Model[Any], config: Any, action_filter: ActionFilter) -> None:
     rule: Any = next(rule for rule in model.rules if rule.name == action_filter.name)
     domains = zip(attrs.fields_dict(rule.action), rule.domains(model.start(config)), strict=True)
-    for field, domain in domains:
+    for name, domain in domains:
+        field = stored_field_name(rule.action, name)
         known = [str(value) for value in domain]
         if not set(dict(action_filter.fields).get(field, ())) <= set(known):
             raise BadInput(
@@ -316,7 +315,8 @@ def default_settings(model: Model[Any]) -> dict[str, str]:
 
 def _scalar_settings(config: Any, prefix: str = "") -> Iterator[tuple[str, str]]:
     for field in attrs.fields(type(config)):
-        name, value = SETTING_LABELS.get(field.name, field.name), getattr(config, field.name)
+        name = field.name
+        value = getattr(config, name)
         if attrs.has(type(value)):
             yield from _scalar_settings(value, f"{prefix}{name}.") if name != "flags" else ()
         elif isinstance(value, int) or (value is None and str(field.type) == "int | None"):
@@ -411,7 +411,6 @@ def _bound_paths(
                     ):
                         yield f"{prefix}{alias}", (*path, name, rule.fault)
         elif not attrs.has(type(value)):
-            for alias in {name, SETTING_LABELS.get(name, name)}:
-                yield f"{prefix}{alias}", (*path, name)
+            yield f"{prefix}{name}", (*path, stored_field_name(type(config), name))
         elif name != "flags":
             yield from _bound_paths(model, value, (*path, name))

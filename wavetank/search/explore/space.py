@@ -15,6 +15,7 @@ from attrs import evolve
 
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.model.interface import Action, Model, Rule
+from wavetank.model.stored_names import present_field_name
 from wavetank.model.values import frozen
 
 SAFETY_KINDS = (Kind.ALWAYS, Kind.TRANSITION, Kind.HISTORY)
@@ -52,7 +53,10 @@ class ActionFilter:
 
     def has(self, action: Action) -> bool:
         """Return whether an action of this type matches the filter."""
-        return all(str(getattr(action, name)) in values for name, values in self.fields)
+        return all(
+            str(getattr(action, present_field_name(type(action), name))) in values
+            for name, values in self.fields
+        )
 
     def __str__(self) -> str:
         return " ".join(

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from wavetank.search.hunts.other_drivers import BudgetMeter
 
 RAFT_REQUEST_BOUNDS = ("proposals", "reads", "changes", "transfers", "snapshots", "forgets")
-CLIENT_REQUEST_BOUNDS = ("requests", "watches", "wishes")
+CLIENT_REQUEST_BOUNDS = ("requests", "watches", "max_user_operations")
 """Configuration fields that bound client requests, in Raft and in the models built on it."""
 
 

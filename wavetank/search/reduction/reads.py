@@ -31,7 +31,7 @@ FORWARDS_QUERIES = True
 
 _STATE_OF_NO_WORKLOAD = frozenset(
     (
-        *("clock", "faults", "user_operations_left", "wishes", "cut", "stalled", "etcd"),
+        *("clock", "faults", "user_operations_left", "cut", "stalled", "etcd"),
         *("controller_leader", "controller_leaders", "is_behind", "is_real", "node_operations"),
         "pools_out_of_capacity",
     )

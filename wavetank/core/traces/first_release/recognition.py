@@ -22,7 +22,7 @@ from wavetank.core.traces.codec import from_json_data
 from wavetank.model.digest import make_caching_digest
 from wavetank.model.frozen_list import FrozenList
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.stored_names import stored_name
+from wavetank.model.stored_names import present_field_name, stored_name
 
 FULL_MODEL_RAFT_ACTION_NAMES = {
     **{name: f"raft.{name}" for name in ("time_out", "sync", "hear_disk", "tick", "deliver")},
@@ -192,5 +192,10 @@ def _encode_old_digest_value(value: Any) -> bytes:
     present = [f.name for f in attrs.fields(type(value)) if f.metadata.get("digest", True)]
     fields = _OLD_CONFIG_FIELDS[name].split() if name in _OLD_CONFIG_FIELDS else present
     return _encode_old_record(
-        name, *(getattr(value, f) for f in fields if (name, f) not in _ADDED_FIELDS)
+        name,
+        *(
+            getattr(value, present_field_name(type(value), f))
+            for f in fields
+            if (name, f) not in _ADDED_FIELDS
+        ),
     )

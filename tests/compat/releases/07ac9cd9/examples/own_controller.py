@@ -9,17 +9,23 @@ stale state).
 
 from collections.abc import Iterator
 
-from invariants import always
-from model.api.client import View, controller
-from model.api.meta import controller_of
-from model.api.objects import ConfigMap, ObjectMeta, OwnerReference
-from model.api.requests import Create, Request
-from model.control_plane.plane import ControlPlane
-from wavetank.extensions import add_controller
+from wavetank import (
+    ConfigMap,
+    ControlPlane,
+    Create,
+    ObjectMeta,
+    OwnerReference,
+    Reconciling,
+    View,
+    add_controller,
+    always,
+    controller,
+    controller_of,
+)
 
 
-def reconcile(view: View, key: str) -> Iterator[Request]:
-    deployment = view.by_key("Deployment", key)
+def reconcile(view: View, key: str) -> Reconciling:
+    deployment = view.get("Deployment", key)
     if deployment is None:
         return
     owner = OwnerReference("Deployment", deployment.metadata.name, deployment.metadata.uid)

@@ -2,10 +2,7 @@
 
 from attrs import evolve, frozen
 
-from model.faults import fault_rule
-from model.raft.group import RaftGroup, founding_disk
-from model.world import Action, Transition
-from wavetank.extensions import add_rule
+from wavetank import Action, RaftGroup, Transition, add_rule, fault_rule, founding_disk
 
 
 @frozen

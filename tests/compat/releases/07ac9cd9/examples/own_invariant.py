@@ -2,8 +2,7 @@
 
 from collections.abc import Iterator
 
-from invariants import always
-from model.raft.group import RaftGroup
+from wavetank import RaftGroup, always
 
 
 @always("raft", source="our operations handbook, page 3")

@@ -18,8 +18,8 @@ add_defect(
         name="half-is-a-quorum",
         title="Half of an even number of voters count as a majority.",
         source="a review of our own Raft",
-        layer="raft",
-        breaks=("elected_by_a_quorum_of_voters",),
+        model="raft",
+        breaks=("raft_leader_elected_by_voter_quorum",),
         replaces=(Replacement("wavetank.model.raft.quorum", "quorum_size", half_is_enough),),
     )
 )

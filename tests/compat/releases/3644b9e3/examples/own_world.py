@@ -14,11 +14,11 @@ from wavetank import (
     Action,
     Component,
     FrozenMap,
-    Layer,
+    Model,
     Rule,
     Symmetry,
     Transition,
-    add_world,
+    add_model,
     always,
     eventually,
     frozen,
@@ -79,8 +79,8 @@ def its_own(action: Ask | GiveWay) -> tuple[str]:
     return (f"states.{action.who}",)
 
 
-add_world(
-    Layer(
+add_model(
+    Model(
         name="polite",
         config=Config,
         start=lambda config: Lease(FrozenMap({n + 1: "idle" for n in range(config.candidates)})),
@@ -90,7 +90,7 @@ add_world(
             rule(GiveWay, "yielding", lambda lease, a: lease.where(a.who, "idle"), its_own),
         ),
         components=(Component("polite", lambda lease: lease),),
-        calm=lambda lease: tuple(
+        recovery=lambda lease: tuple(
             do(who) for who in lease.states for do in (Ask, LookAround, GiveWay)
         ),
         parts=("states.*",),

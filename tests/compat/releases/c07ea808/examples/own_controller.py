@@ -6,7 +6,7 @@ Each Website gets a ConfigMap with its settings. Nothing else has to be written:
 are asked of every controller. docs/own_controller.md mends it, one mistake after the other.
 """
 
-from wavetank.own import (
+from wavetank import (
     ConfigMap,
     Create,
     CustomKind,

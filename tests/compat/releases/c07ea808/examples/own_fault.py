@@ -1,6 +1,6 @@
 """A fault of your own: wavetank hunt --world raft --with examples/own_fault.py"""
 
-from wavetank.own import (
+from wavetank import (
     Action,
     RaftGroup,
     Transition,

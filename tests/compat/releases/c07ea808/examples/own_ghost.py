@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from wavetank.own import BecameLeader, RaftGroup, always, ghost
+from wavetank import BecameLeader, RaftGroup, always, ghost
 
 
 @ghost("raft", start=lambda group: (), sees=(BecameLeader,))

@@ -12,15 +12,15 @@ from typing import NewType
 
 from attrs import frozen
 
-from wavetank.own import (
+from wavetank import (
     Action,
     Component,
     FrozenMap,
-    Layer,
+    Model,
     Rule,
     Symmetry,
     Transition,
-    add_world,
+    add_model,
     always,
     eventually,
 )
@@ -78,8 +78,8 @@ def its_own(action: Ask | GiveWay) -> tuple[str]:
     return (f"states.{action.who}",)
 
 
-add_world(
-    Layer(
+add_model(
+    Model(
         name="polite",
         config=Config,
         start=lambda config: Lease(FrozenMap({n + 1: "idle" for n in range(config.candidates)})),
@@ -89,7 +89,7 @@ add_world(
             rule(GiveWay, "yielding", lambda lease, a: lease.where(a.who, "idle"), its_own),
         ),
         components=(Component("polite", lambda lease: lease),),
-        calm=lambda lease: tuple(
+        recovery=lambda lease: tuple(
             do(who) for who in lease.states for do in (Ask, LookAround, GiveWay)
         ),
         parts=("states.*",),

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from wavetank.own import ControlPlane, always
+from wavetank import ControlPlane, always
 
 
 @always("kube", source="opensearch-k8s-operator issue 1471")

@@ -1,3 +1,0 @@
-from wavetank.model.apiserver.admission.config import Admission, plugins
-
-Admission(plugins(enable=["ServiceAccount"], disable=["Priority"]))

@@ -1,6 +1,0 @@
-@frozen
-class ServiceAccount:
-    kind: ClassVar[str] = "ServiceAccount"
-
-    metadata: ObjectMeta
-    rest: Rest = NOTHING
