@@ -13,7 +13,7 @@ _TRACE_INDEX = ROOT / "traces/README.md"
 _TRACE_LINK = re.compile(r"\]\(([\w-]+\.json)\)")
 
 PUBLISHED = (
-    *("README.md", "CHANGELOG.md", "UPGRADING.md", "CONTRIBUTING.md"),
+    *("README.md", "CHANGELOG.md", "CONTRIBUTING.md"),
     *("docs/**/*.*", "examples/**/*.py", "examples/**/*.y*ml"),
     *("examples/*/README.md", "benchmarks/README.md", "benchmarks/real_defects/README.md"),
     *("tools/*/README.md", "wavetank/selftest/conformance/README.md"),

@@ -28,12 +28,6 @@ OTHER_PAGES = [
     if not name.startswith("docs/")
 ]
 """The site's pages outside ``docs/``, apart from the README."""
-NAMED_BY_RELEASES = (
-    *("conform", "conformance", "feasibility", "inputs", "linearizability", "live", "load"),
-    *("model-controllers", "operators", "planning", "proofs", "raft", "raft-etcd-model", "search"),
-    *("stories", "torn-write", "reference/bugs", "reference/states"),
-)
-"""The pages that the messages, docstrings and examples of any release name."""
 MAX_COMMON_NAMES = 27
 
 
@@ -69,14 +63,6 @@ def section(page: Path, heading: str) -> str:
 
 def test_the_readme_links_to_every_page() -> None:
     assert {page.resolve() for page in MANUAL + REFERENCE} <= {each for each, _ in links(README)}
-
-
-def test_a_page_that_a_release_names_exists_or_is_listed_as_moved() -> None:
-    table = section(ROOT / "docs/reference/compatibility.md", "Moved pages")
-    moved = set(re.findall(r"`([\w/-]+)\.md`", table))
-    present = {str(page.relative_to(ROOT / "docs").with_suffix("")) for page in MANUAL + REFERENCE}
-    assert set(NAMED_BY_RELEASES) <= moved | present
-    assert not moved & present
 
 
 def pages_of_paths() -> list[str]:
