@@ -191,7 +191,7 @@ def checkpoints(folder: Path, previous: Path) -> Iterator[tuple[str, Any]]:
     """Interrupt each search, and yield its counts then and after it is resumed in a copy."""
     for name, old in json.loads((previous / "checkpoints.json").read_text()).items():
         saved = folder / "checkpoints" / name
-        command = ("explore", *old["arguments"], "--no-save", "--json", "--checkpoint")
+        command = ("explore", *old["arguments"], "--no-save", "--format=json", "--checkpoint")
         first = wavetank(folder, *command, str(saved), "--states", str(old["final"]["worlds"] // 3))
         with TemporaryDirectory() as copy:
             last = wavetank(folder, *command, shutil.copytree(saved, copy, dirs_exist_ok=True))

@@ -6,7 +6,6 @@ import argparse
 
 from wavetank.cli.explore_report import report_exploration
 from wavetank.cli.options import (
-    budget_from_options,
     parse_bounded_int,
     reject_unsupported_options,
     trace_folder_of,
@@ -62,7 +61,7 @@ def run_delay_bounded_search(
             options.delays,
             delay_seconds=options.delay_seconds or 0,
             defect=defect,
-            seconds=budget_from_options(options, None).seconds,
+            seconds=options.timeout,
             on_progress=lambda now: show(f"{name}: {format_delay_progress(now)}"),
         )
     if options.format == "json":
@@ -78,7 +77,7 @@ def run_delay_bounded_search(
 
 def _check_options(options: argparse.Namespace, question: SearchProblem) -> None:
     reject_unsupported_options(options, "--delays", STATE_SEARCH_OPTIONS)
-    others = {"--states": budget_from_options(options, None).steps, "--jobs": options.jobs > 1}
+    others = {"--states": options.states, "--jobs": options.jobs > 1}
     others |= {f"{bound.name}={bound.most}": True for bound in question.at_most}
     if given := [name for name, is_given in others.items() if is_given]:
         raise BadInput(

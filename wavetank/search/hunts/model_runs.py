@@ -21,7 +21,7 @@ from wavetank.invariants.invariant import Invariant
 from wavetank.model.interface import Model
 from wavetank.search.hunts import RANDOM_WALK_DRIVER
 from wavetank.search.hunts.budget import Budget
-from wavetank.search.hunts.other_drivers import DRIVERS, MACHINE_DRIVERS, ScenarioInterleaver
+from wavetank.search.hunts.other_drivers import DRIVERS, ScenarioInterleaver, run_machine
 from wavetank.search.shipped_runs import ShippedCoverage, shipped_runs, shipped_trace_count
 from wavetank.search.walks.multi_config_walk import MultiConfigWalk, strategy_mix_of
 
@@ -100,11 +100,9 @@ class ModelRuns:
         plan, driver = self.options.scenarios, self.options.driver
         if driver != RANDOM_WALK_DRIVER:
             drive = DRIVERS[driver]
-            if driver in MACHINE_DRIVERS and plan is not None and self.scenarios is not None:
+            if driver == "machine" and plan is not None and self.scenarios is not None:
                 runs = self.scenarios.runs(checker, random)
-                drive = partial(
-                    MACHINE_DRIVERS[driver], turns=ScenarioInterleaver(runs, plan.walk_share)
-                )
+                drive = partial(run_machine, turns=ScenarioInterleaver(runs, plan.walk_share))
             yield from iter(lambda: drive(checker, config, random.getrandbits(32), self), None)
             return
         if self.options.plays_shipped and any(map(is_user_invariant, checker.invariants)):
