@@ -25,7 +25,7 @@ def test_port_example_is_feasible_and_has_no_errors(capsys, tmp_path) -> None:
         capsys,
         "check",
         str(EXAMPLES / "port"),
-        "--budget",
+        "--steps",
         "500",
         "--no-patch",
         "--save",
@@ -45,7 +45,14 @@ def test_port_example_is_feasible_and_has_no_errors(capsys, tmp_path) -> None:
     ],
 )
 def test_broken_manifest_is_reported_with_its_cause(capsys, tmp_path, name, cause, words) -> None:
-    arguments = ("check", str(EXAMPLES / "broken" / name), "--budget", "300", "--json", "--no-save")
+    arguments = (
+        "check",
+        str(EXAMPLES / "broken" / name),
+        "--steps",
+        "300",
+        "--format=json",
+        "--no-save",
+    )
     code, out = run(capsys, *arguments, "--no-questions", "--no-timelines")
     assert code == 1
     causes = {each["name"]: each for each in json.loads(out)["causes"]}
@@ -58,6 +65,6 @@ def test_without_nodes_feasible_rejects_and_check_generates_nodes(capsys) -> Non
     assert main(["feasible", alone]) == 2
     assert "no Node objects in the input" in capsys.readouterr().err
     brief = "--no-save", "--no-patch", "--no-questions", "--no-timelines"
-    code, out = run(capsys, "check", alone, "--budget", "300", *brief)
+    code, out = run(capsys, "check", alone, "--steps", "300", *brief)
     assert code == 0
     assert "3 generated nodes" in out

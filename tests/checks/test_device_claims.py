@@ -170,7 +170,7 @@ NODES = (
 
 def run_command(tmp_path, capsys, command, *objects):
     (tmp_path / "app.yaml").write_text("\n---\n".join(map(json.dumps, objects)))
-    options = ["--budget", "20", "--no-save"] * (command == "check")
+    options = ["--steps", "20", "--no-save"] * (command == "check")
     return main([command, str(tmp_path / "app.yaml"), *options]), capsys.readouterr().out
 
 

@@ -16,7 +16,7 @@ NO_DRAIN = str(ROOT / "examples" / "broken" / "no-drain")
 
 
 def check(capsys, *options: str, path=NO_DRAIN) -> str:
-    assert main(["check", str(path), "--budget", "20", "--no-save", "--jobs=1", *options]) == 1
+    assert main(["check", str(path), "--steps", "20", "--no-save", "--jobs=1", *options]) == 1
     return capsys.readouterr().out
 
 
@@ -48,7 +48,15 @@ def test_faults_option_selects_the_injected_faults(capsys, tmp_path) -> None:
     path = tmp_path / "app.yaml"
     path.write_text(as_text([workload(replicas=2), budget(minAvailable=2)]))
     flags = ("-v", "--no-questions", "--no-timelines", "--no-patch")
-    out = check(capsys, "--faults", "crash node=2, cut node", "--wishes", "1", *flags, path=path)
+    out = check(
+        capsys,
+        "--faults",
+        "crash node=2, cut node",
+        "--max-user-operations",
+        "1",
+        *flags,
+        path=path,
+    )
     assert "faults per run: crash_node=2, cut_node=1\n" in out
     assert "faults per run: none" in check(capsys, "--faults", "none", *flags, path=path)
 
@@ -58,8 +66,7 @@ def test_faults_option_selects_the_injected_faults(capsys, tmp_path) -> None:
     [
         (("--faults", "crash nod"), "did you mean 'crash_node'"),
         (("--faults", "cut node=many"), "expected a count, as in cut node=2"),
-        (("--wishes", "-1"), "--max-user-operations -1: expected a number from 0"),
-        (("--warm-up", "5000"), "--warm-up 5000: expected a number from 0 to 100"),
+        (("--max-user-operations", "-1"), "--max-user-operations -1: expected a number from 0"),
     ],
 )
 def test_invalid_conditions_are_rejected(capsys, options, complaint) -> None:

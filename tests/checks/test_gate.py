@@ -78,7 +78,7 @@ def test_the_exit_code_follows_the_severity(check, text, options, code):
 def test_namespace_applies_to_objects_without_one(check):
     text = shop() + SERVICE.replace("{name: shop}", "{name: shop, namespace: demo}")
     assert check(text, "-n", "demo")[0] == 0
-    assert "Service demo/lost" in check(DANGLING, "-n", "demo", "--json")[1]
+    assert "Service demo/lost" in check(DANGLING, "-n", "demo", "--format=json")[1]
     assert "pass -n demo" in check(DANGLING + SERVICE.replace("shop}", "a, namespace: demo}", 1))[1]
     assert check(text, "-n", "No_Name")[0] == 2
 
@@ -100,7 +100,9 @@ def test_no_result_depends_on_the_order_of_documents_or_on_jobs(check):
     documents, reports = text.split("\n---")[:-1], []
     for jobs in (1, 3):
         Random(jobs).shuffle(documents)
-        code, out, _ = check("\n---".join(documents), "--json", "--save-all", f"--jobs={jobs}")
+        code, out, _ = check(
+            "\n---".join(documents), "--format=json", "--save-all", f"--jobs={jobs}"
+        )
         report = json.loads(re.sub(r"app\.yaml:\d+", "app.yaml", out))
         causes = [each | {"line": 0} for each in report["causes"]]
         reports.append((code, causes, report["tried"], report["steps"]))
@@ -157,7 +159,7 @@ def with_accept_annotation(text, ids):
 @pytest.mark.slow
 def test_a_workloads_annotation_accepts_the_findings_of_its_service(check):
     _, out, err = check(
-        with_accept_annotation(ONE_REPLICA, "drain-outage, drain-outtage"), "--json"
+        with_accept_annotation(ONE_REPLICA, "drain-outage, drain-outtage"), "--format=json"
     )
     report = json.loads(out)
     assert [each["id"] for each in report["accepted"]] == ["drain-outage"]
@@ -168,7 +170,7 @@ def test_a_workloads_annotation_accepts_the_findings_of_its_service(check):
 @pytest.mark.slow
 def test_accepting_one_object_does_not_accept_those_simulated_with_it(check):
     first = with_accept_annotation(job().replace("load", "shop"), "job-deadline-missing")
-    (cause,) = json.loads(check(first + job().replace("load", "zoo"), "--json")[1])["causes"]
+    (cause,) = json.loads(check(first + job().replace("load", "zoo"), "--format=json")[1])["causes"]
     assert (cause["id"], cause["about"]) == ("job-deadline-missing", "Job default/zoo")
 
 

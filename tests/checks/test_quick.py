@@ -40,7 +40,9 @@ def test_it_finds_the_errors_of_the_default_run(quick, error):
     path = gate_cases.CASES / f"{CASE_BY_ERROR[error]}.yaml"
     old = path.with_suffix(".old.yaml")
     flags = [f"--from={old}", "--apply-with=server-side"] if old.exists() else []
-    code, out = quick("--json", "--no-save", "--no-questions", "--no-timelines", *flags, path=path)
+    code, out = quick(
+        "--format=json", "--no-save", "--no-questions", "--no-timelines", *flags, path=path
+    )
     errors = {each["id"] for each in json.loads(out)["causes"] if each["severity"] == "error"}
     assert (code, errors) == (1, {error})
 
@@ -65,7 +67,7 @@ def test_many_single_pods_get_no_row_no_faults_and_no_patch(quick, tmp_path):
 
 def test_an_acceptance_for_what_is_left_out_is_not_called_unused(quick):
     write_files({"k8s/all.yaml": SINGLE, ".wavetank.yaml": "accept: [rollout-drops-requests]"})
-    data = json.loads(quick("--json")[1])
+    data = json.loads(quick("--format=json")[1])
     assert data["quick"] == {"services_without_row": [SHOP]}
     assert not (data["unused_acceptances"] or data["answers"] or data["steps"])
 
@@ -107,7 +109,7 @@ def test_the_gate_still_sees_a_service_that_loses_its_second_pod(quick):
 def test_a_single_pod_that_an_upgrade_changes_is_not_left_out(quick):
     old = SINGLE + SINGLE.replace("shop", "cart")
     write_files({"old.yaml": old, "k8s/all.yaml": old.replace("cart:1", "cart:2")})
-    data = json.loads(quick("--json", "--from=old.yaml", "--no-questions")[1])
+    data = json.loads(quick("--format=json", "--from=old.yaml", "--no-questions")[1])
     assert data["quick"] == {"services_without_row": [SHOP]}
 
 

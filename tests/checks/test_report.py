@@ -84,7 +84,7 @@ def test_invalid_pods_are_reported_by_their_cause_at_the_field(check):
     assert "there is no volume or claim template 'certs'" in check(objects).err
     objects[0]["metadata"]["uid"] = "stored-by-an-older-release"
     text = "\n---\n".join(json.dumps(each, indent=1) for each in objects)
-    (found,) = json.loads(check(text, "--json").out)["causes"]
+    (found,) = json.loads(check(text, "--format=json").out)["causes"]
     assert found["story"][0].startswith("the API server rejects the pods of StatefulSet default/db")
     assert found["suggestion"] == "add certs to the pod's volumes, or remove the mounts"
     assert '"certs"' in text.splitlines()[found["line"] - 1]

@@ -255,4 +255,4 @@ def test_a_manifest_with_braces_in_a_text_is_no_template(tmp_path) -> None:
 @pytest.mark.slow
 def test_warning_fails_the_check_with_strict(tmp_path) -> None:
     (tmp_path / "shop.yaml").write_text(shop("paused: true"))
-    assert main(["check", str(tmp_path), "--budget", "1", "--no-save", "--strict"]) == 1
+    assert main(["check", str(tmp_path), "--steps", "1", "--no-save", "--strict"]) == 1

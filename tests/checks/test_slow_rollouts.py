@@ -27,6 +27,6 @@ def test_slow_rollout_is_undecided_only_beyond_an_hour(
 ) -> None:
     path = tmp_path / "slow.yaml"
     path.write_text(DEPLOYMENT % seconds)
-    assert main(["check", str(path), "--budget", "60", "--no-save"]) == code
+    assert main(["check", str(path), "--steps", "60", "--no-save"]) == code
     said = capsys.readouterr().out
     assert ("[rollout-too-slow]" in said) == (code == 3)

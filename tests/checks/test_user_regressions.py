@@ -184,8 +184,8 @@ def test_statefulset_and_daemonset_pods_are_checked(capsys) -> None:
     output = capsys.readouterr().out
     assert "pods of DaemonSet ds" in output
     assert "StatefulSet db" in output
-    assert main(["check", path, nodes, "--budget", "100", "--no-save"]) == 1
-    assert main(["check", path, "--budget", "100", "--no-save"]) == 3, "on nodes that are made up"
+    assert main(["check", path, nodes, "--steps", "100", "--no-save"]) == 1
+    assert main(["check", path, "--steps", "100", "--no-save"]) == 3, "on nodes that are made up"
 
 
 @pytest.mark.slow
@@ -201,24 +201,24 @@ def test_statefulset_and_daemonset_pods_are_checked(capsys) -> None:
 )
 def test_only_unsimulated_kinds_is_not_a_pass(capsys, name, kind) -> None:
     path = str(FOUND / f"{name}.yaml")
-    assert main(["check", path, "--budget", "100", "--no-save"]) == 3
+    assert main(["check", path, "--steps", "100", "--no-save"]) == 3
     output = capsys.readouterr().out
     assert f"only kinds that are neither simulated nor checked: {kind}" in output
     assert output.splitlines()[-1].startswith("undecided, the check is incomplete")
     assert "; nothing was simulated" in output.splitlines()[-1]
-    assert main(["hunt", "--model", path, "--budget", "50", "--no-save"]) == 3
+    assert main(["hunt", "--model", path, "--steps", "50", "--no-save"]) == 3
     assert f"only kinds that are not simulated: {kind}" in capsys.readouterr().err
 
 
 @pytest.mark.slow
 def test_unknown_custom_resource_leaves_the_check_undecided(capsys) -> None:
     path = str(FOUND / "report-custom-resource-and-operator.yaml")
-    assert main(["check", path, "--budget", "100", "--no-save"]) == 3
+    assert main(["check", path, "--steps", "100", "--no-save"]) == 3
     output = capsys.readouterr().out
     assert "not modelled): SearchCluster.search.example.org (1)" in output
     assert "SearchCluster default/logs has pods (spec.nodes) that are not simulated" in output
     assert output.splitlines()[-1].startswith("undecided")
-    assert main(["hunt", "--model", path, "--budget", "50", "--no-save"]) == 3
+    assert main(["hunt", "--model", path, "--steps", "50", "--no-save"]) == 3
     assert "(unknown kinds): SearchCluster.search.example.org (1)" in capsys.readouterr().err
 
 
@@ -261,11 +261,11 @@ def test_hunt_refuses_a_billion_pods_and_reports_generated_nodes(tmp_path: Path,
     assert main(["hunt", "--model", str(FOUND / "15_replicas_huge.yaml")]) == 2
     assert "the limit is 3,000" in capsys.readouterr().err
     few = str(FOUND / "false-alarm-replicas-left-to-the-autoscaler.yaml")
-    assert main(["hunt", "--model", few, "--budget", "50", "--no-save"]) == 0
+    assert main(["hunt", "--model", few, "--steps", "50", "--no-save"]) == 0
     assert "generated 3 nodes, n1 to n3" in capsys.readouterr().err
     left_out = tmp_path / "old.yaml"
     left_out.write_text(f"{Path(few).read_text()}\n---\n{OLD}")
-    assert main(["hunt", "--model", str(left_out), "--budget", "50", "--no-save"]) == 3
+    assert main(["hunt", "--model", str(left_out), "--steps", "50", "--no-save"]) == 3
     output = capsys.readouterr()
     assert "(unknown kinds): DeploymentConfig.apps.openshift.io (1)" in output.err
     assert "Some manifests were not simulated" in output.out

@@ -26,7 +26,7 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 @pytest.fixture
 def trace(folder: Path, capsys: pytest.CaptureFixture[str]) -> Path:
     """A saved counterexample of R3."""
-    main(["hunt", "--defect", "R3", "--budget", "5000"])
+    main(["hunt", "--defect", "R3", "--steps", "5000"])
     capsys.readouterr()
     (saved,) = (folder / "traces").glob("*.json")
     return saved
@@ -36,7 +36,7 @@ def trace(folder: Path, capsys: pytest.CaptureFixture[str]) -> Path:
 def test_defect_is_found_reported_and_saved(
     folder: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    assert main(["hunt", "--defect", "r3", "--budget", "5000", "--seed", "4"]) == 1
+    assert main(["hunt", "--defect", "r3", "--steps", "5000", "--seed", "4"]) == 1
     lines = capsys.readouterr().out.splitlines()
     assert lines[1].endswith(" is violated:")
     first = next(n for n, line in enumerate(lines) if line.strip().startswith("1. "))
@@ -52,20 +52,20 @@ def test_defect_is_found_reported_and_saved(
 def test_clean_hunt_exits_0_and_reports_coverage(
     folder: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    assert main(["hunt", "--world", "raft", "--budget", "300"]) == 0
+    assert main(["hunt", "--model", "raft", "--steps", "300"]) == 0
     assert "no violation found" in capsys.readouterr().out.splitlines()[-1]
     assert not (folder / "traces").exists()
 
 
 @pytest.mark.slow
 def test_no_save_saves_nothing(folder: Path) -> None:
-    assert main(["hunt", "--defect", "R3", "--budget", "5000", "--no-save"]) == 1
+    assert main(["hunt", "--defect", "R3", "--steps", "5000", "--no-save"]) == 1
     assert not list(folder.iterdir())
 
 
 @pytest.mark.slow
 def test_the_same_seed_is_the_same_hunt(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    hunt = ["hunt", "--defect", "R3", "--budget", "5000", "--no-save", "--json"]
+    hunt = ["hunt", "--defect", "R3", "--steps", "5000", "--no-save", "--format=json"]
     found = []
     for _ in range(2):
         main(hunt)
@@ -78,22 +78,22 @@ def test_the_same_seed_is_the_same_hunt(folder: Path, capsys: pytest.CaptureFixt
 
 BAD = {
     "unknown command": (["hutn"], "unknown command 'hutn'; did you mean 'hunt'"),
-    "unknown model": (["hunt", "--world", "rafft"], "unknown model 'rafft'; did you mean 'raft'"),
+    "unknown model": (["hunt", "--model", "rafft"], "unknown model 'rafft'; did you mean 'raft'"),
     "unknown defect": (["hunt", "--defect", "R33"], "unknown defect 'R33'; did you mean"),
     "unknown invariant": (
-        ["hunt", "--world", "raft", "--invariant", "leader_completness"],
+        ["hunt", "--model", "raft", "--invariant", "leader_completness"],
         "did you mean 'leader_completeness'",
     ),
     "defect of another model": (
-        ["hunt", "--world", "kube", "--defect", "R3"],
+        ["hunt", "--model", "kube", "--defect", "R3"],
         "defect R3 needs the raft model, not kube",
     ),
-    "bad budget": (["hunt", "--budget", "fast"], "budget 'fast': expected a duration such as 60s"),
-    "no budget": (["hunt", "--budget", "0s"], "budget '0s'"),
+    "bad timeout": (["hunt", "--timeout", "fast"], "--timeout: expected a duration above 0"),
+    "no steps": (["hunt", "--steps", "0"], "--steps: expected a whole number of at least 1"),
     "no findings": (["hunt", "--findings", "0"], "expected a whole number of at least 1"),
     "absent file": (["replay", "traces/none.json"], "traces/none.json: cannot be read"),
-    "absent extension": (["hunt", "--invariants", "mine.py"], "mine.py: no such file"),
-    "absent module": (["hunt", "--invariants", "no_such_thing"], "no such module"),
+    "absent extension": (["hunt", "--with", "mine.py"], "mine.py: no such file"),
+    "absent module": (["hunt", "--with", "no_such_thing"], "no such module"),
 }
 
 
@@ -115,7 +115,7 @@ def test_an_extension_that_cannot_be_imported_is_named_with_its_line(
 ) -> None:
     mine = folder / "mine.py"
     mine.write_text(broken)
-    assert main(["hunt", "--invariants", "mine.py"]) == 2
+    assert main(["hunt", "--with", "mine.py"]) == 2
     assert f"mine.py:{line}: cannot be imported: " in capsys.readouterr().err
 
 
@@ -134,7 +134,7 @@ def test_replay_prints_each_step_with_its_changes(
 
 @pytest.mark.slow
 def test_replay_json_output(trace: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    main(["replay", str(trace), "--json"])
+    main(["replay", str(trace), "--format=json"])
     outcome = json.loads(capsys.readouterr().out)
     assert (outcome["outcome"], outcome["drifted"]) == ("same", None)
 
@@ -178,7 +178,7 @@ def test_listings_print_as_tables_and_json(
 ) -> None:
     assert main([command]) == 0
     last = capsys.readouterr().out.splitlines()[-1]
-    assert main([command, "--json"]) == 0
+    assert main([command, "--format=json"]) == 0
     rows = json.loads(capsys.readouterr().out)
     assert last.startswith(f"{len(rows)} {command}; ")
     assert rows
@@ -218,8 +218,8 @@ def test_user_invariant_is_checked_and_its_trace_needs_the_file(
     wavetank: Callable[..., ProcessResult], folder: Path
 ) -> None:
     (folder / "mine.py").write_text(OWN)
-    own = ("--invariants", "mine.py")
-    hunt = ("hunt", "--invariant", "member_2_never_leads", "--budget", "20000")
+    own = ("--with", "mine.py")
+    hunt = ("hunt", "--invariant", "member_2_never_leads", "--steps", "20000")
     assert wavetank(*hunt, *own).returncode == 1
     (saved,) = (folder / "traces").iterdir()
     assert json.loads(saved.read_text())["made_by"]["extensions"] == "mine.py"
@@ -241,8 +241,8 @@ def test_closed_pipe_is_no_error(folder: Path) -> None:
 
 
 def test_excluded_faults_are_never_injected() -> None:
-    order = HuntRequest.of(model="full", without=("crash", "crash node"))
+    order = HuntRequest.of(model="full", settings=("crash=0", "crash_node=0"))
     assert (order.config.raft.faults["crash"], order.config.kube.faults["crash node"]) == (0, 0)
     assert order.config.raft.faults["cut"] == 1
-    with pytest.raises(BadInput, match=r"unknown fault 'crsh' .*did you mean 'crash'"):
-        HuntRequest.of(model="raft", without=("crsh",))
+    with pytest.raises(BadInput, match=r"no setting 'crsh'; did you mean 'crash'"):
+        HuntRequest.of(model="raft", settings=("crsh=0",))

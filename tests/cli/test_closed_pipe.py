@@ -13,7 +13,7 @@ from tests.support.paths import ROOT
 @pytest.mark.parametrize("unbuffered", ["", "1"])
 @pytest.mark.parametrize(
     ("command", "code", "traces"),
-    [("hunt --defect R3 --budget 2000", 1, 1), ("replay missing.json", 2, 0), ("--help", 0, 0)],
+    [("hunt --defect R3 --steps 2000", 1, 1), ("replay missing.json", 2, 0), ("--help", 0, 0)],
 )
 def test_the_exit_code_is_the_verdict(tmp_path, command, code, traces, unbuffered):
     reader, writer = os.pipe()

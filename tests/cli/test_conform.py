@@ -55,7 +55,7 @@ def test_each_difference_is_shown_with_its_location(
 
 
 def test_differences_are_reported_as_json(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    assert main(["conform", "raft", str(folder), "--json"]) == 1
+    assert main(["conform", "raft", str(folder), "--format=json"]) == 1
     data = json.loads(capsys.readouterr().out)
     assert (data["blocks"], data["agree"], data["differ"]) == (3, 2, 1)
     assert (data["bad_input"], data["seconds"] >= 0) == ([], True)
@@ -89,7 +89,7 @@ def test_a_failing_model_is_a_difference_not_a_traceback(
     assert "ZeroDivisionError: nobody votes" in output.out
     assert output.out.splitlines()[-1].startswith("0 of 3 blocks in 2 scripts agree, 3 differ, ")
     assert not output.err
-    assert main(["conform", "raft", str(folder), "--json"]) == 1
+    assert main(["conform", "raft", str(folder), "--format=json"]) == 1
     data = json.loads(capsys.readouterr().out)
     crashes = [each["crash"] for script in data["scripts"] for each in script["differences"]]
     assert len(crashes) == 3
@@ -105,7 +105,7 @@ def test_invalid_script_is_reported_and_the_others_run(
     output = capsys.readouterr()
     assert output.err.startswith(f"wavetank: {path}:1: no closing parenthesis")
     assert "2 of 3 blocks in 2 scripts agree" in output.out
-    assert main(["conform", "raft", str(folder), "--json"]) == 2
+    assert main(["conform", "raft", str(folder), "--format=json"]) == 2
     (why,) = json.loads(capsys.readouterr().out)["bad_input"]
     assert why.startswith(f"{path}:1: ")
 

@@ -66,8 +66,8 @@ def test_listed_faults_are_accepted(model, output):
         assert re.search(rf"\b{name}\b", overview)
         only = request("--model", model, "--plain", "--faults", f"{name}=7")
         assert fault_limits(only.config) == {name: 7}
-        assert name not in fault_limits(request(model, "--plain", "--without", name).config)
-        assert fault_limits(request(model, "--plain", f"{name}=7").config)[name] == 7
+        assert name not in fault_limits(request("--model", model, "--plain", f"{name}=0").config)
+        assert fault_limits(request("--model", model, "--plain", f"{name}=7").config)[name] == 7
         assert build_search_problem(only.model, [], [], without=[name]).without
 
 
@@ -83,7 +83,7 @@ def test_listed_settings_actions_and_variants_are_accepted(model, output):
     for name in fields["variants"].split(", "):
         variant = variants_of(model)[name]
         for spelling in (name, name.replace(" ", "_")):
-            assert request(model, "--variant", spelling).config == variant
+            assert request("--model", model, "--variant", spelling).config == variant
 
 
 @pytest.mark.slow
@@ -94,7 +94,7 @@ def test_listed_user_operations_are_accepted(model, output):
     assert names == [e for e in USER_OPERATIONS if model == "full" or e not in ETCD_OPERATIONS]
     assert set(names) <= set(fields["actions"].split(", "))
     for name in names:
-        config = request(model, "--plain", "--user-operations", name).config
+        config = request("--model", model, "--plain", "--user-operations", name).config
         assert cluster_config(config).user_operations == (USER_OPERATIONS[name],)
 
 
@@ -153,6 +153,6 @@ def test_bounds_printed_by_explore_are_accepted(model, bounds, capsys):
 
 def test_a_fault_that_shares_a_limit_is_listed_and_accepted(output):
     assert "container_crashes" in output("models")
-    config = request("kube", "--plain", "--faults", "container_crashes=7").config
+    config = request("--model", "kube", "--plain", "--faults", "container_crashes=7").config
     assert fault_limits(config) == {"lose_readiness": 7}
     assert config.excluded_faults == ("lose_readiness",)

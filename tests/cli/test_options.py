@@ -1,14 +1,11 @@
 """The options are spelled, documented and validated in the same way in every command."""
 
-import argparse
-import re
 import shutil
 import subprocess
 import sys
 
 import pytest
 
-from tests.compat.fixtures import RELEASES, frozen
 from wavetank.cli import COMMANDS, build_parser, main
 from wavetank.cli.command_parser import leaf_parsers
 from wavetank.cli.options import budget_from_options
@@ -18,10 +15,6 @@ from wavetank.search.hunts.budget import Budget
 
 TOP = build_parser(*COMMANDS)
 PARSERS = {parser.prog.partition(" ")[2]: parser for parser in leaf_parsers(TOP)}
-OLD_FLAGS = {
-    *("--world", "--layer", "--budget", "--seconds", "--workers", "--json", "--report"),
-    *("--invariants", "--wishes", "--warm-up"),
-}
 
 
 @pytest.fixture(autouse=True)
@@ -35,50 +28,15 @@ def parse(line):
 
 
 @pytest.mark.parametrize("command", PARSERS)
-def test_help_describes_everything_and_hides_old_spellings(command):
+def test_help_describes_everything(command):
     parser = PARSERS[command]
-    visible = [action for action in parser._actions if action.help is not argparse.SUPPRESS]
     assert parser.description[0].isupper()
-    assert [a.dest for a in visible if not (a.help or "")[:1].isupper()] == []
+    assert [a.dest for a in parser._actions if not (a.help or "")[:1].isupper()] == []
     assert {"-q", "--quiet", "-v", "--verbose"} <= set(parser._option_string_actions)
-    assert not OLD_FLAGS & set(re.findall(r"--[a-z-]+", parser.format_help()))
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("release", RELEASES, ids=lambda release: release.name)
-def test_released_abbreviations_keep_their_meaning(release):
-    renamed = {"worlds": "models", "bench": "bench defects" if release == RELEASES[0] else ""}
-    checked = 0
-    for command, old in frozen(release, "commands").items():
-        parser = PARSERS.get(renamed.get(command, command))
-        for flag in old["flags"] if parser else ():
-            for prefix in (flag[:end] for end in range(3, len(flag))):
-                is_unique = sum(each.startswith(prefix) for each in old["flags"]) == 1
-                if is_unique and (
-                    release != RELEASES[0] or prefix not in parser._option_string_actions
-                ):
-                    assert prefix not in parser._option_string_actions, f"{command} {prefix}"
-                    assert [each[1] for each in parser._get_option_tuples(prefix)] == [flag]
-                    checked += 1
-    assert checked > 100
-
-
-@pytest.mark.parametrize(
-    "old, new",
-    [
-        ("hunt --layer kube --json", "hunt --model kube --format json"),
-        ("hunt --invariants a.py --with b.py", "hunt --with a.py --with b.py"),
-        ("hunt --f 2", "hunt --findings 2"),
-        ("explore --workers 2", "explore --jobs 2"),
-        ("live --seconds 120", "live --timeout 2m"),
-        ("linearizable h --report p", "linearizable h --output p"),
-        ("serve --world full", "serve --model full"),
-        ("bench defects --by all", "bench defects --driver all"),
-        ("bench mutants --seconds 4", "bench mutants --timeout 4s"),
-    ],
-)
-def test_an_old_spelling_means_the_same(old, new):
-    assert parse(old) == parse(new)
+def test_bench_defects_takes_its_drivers_under_both_names():
+    assert parse("bench defects --by all") == parse("bench defects --driver all")
 
 
 @pytest.mark.parametrize(
@@ -87,8 +45,6 @@ def test_an_old_spelling_means_the_same(old, new):
         ("", Budget(30)),
         ("--timeout 60", Budget(60)),
         ("--timeout 2m", Budget(120)),
-        ("--budget 2m", Budget(120)),
-        ("--budget 60", Budget(None, 60)),
         ("--steps 60", Budget(None, 60)),
         ("--steps 60 --timeout 1.5s", Budget(1.5, 60)),
     ],
@@ -99,7 +55,6 @@ def test_limit_options_set_the_budget(arguments, budget):
 
 def test_serve_takes_a_list_of_faults_and_a_seed():
     pytest.importorskip("h11")
-    assert _random_fault_settings(parse("serve --faults 7")) == (7, ())
     assert _random_fault_settings(parse("serve --faults all --seed 7")) == (7, ())
     assert _random_fault_settings(parse("serve --faults none"))[0] is None
     seed, without = _random_fault_settings(parse("serve --faults lost,conflict"))
@@ -126,7 +81,12 @@ def test_serve_takes_a_list_of_faults_and_a_seed():
         ("hunt examples/port --model raft", "the raft model cannot run manifests"),
         ("hunt --faults crash_node", "unknown fault 'crash_node' in the raft model"),
         ("hunt --variant nope", "unknown variant 'nope' of the raft model"),
-        ("explore raft --model etcd", "'raft': expected NAME=VALUE"),
+        ("hunt raft", "a setting such as members=5, or --model MODEL"),
+        ("hunt --tour --plain", "--tour cannot be combined with --plain"),
+        ("hunt --without crash", "unknown argument '--without'"),
+        ("explore raft", "'raft': expected NAME=VALUE"),
+        ("explore --steps 5", "unknown argument '--steps'"),
+        ("serve --faults 7", "unknown fault '7'"),
         ("serve --seed 1", "add --faults all"),
         ("serve --faults leader", "add --model full"),
         ("serve --faults lost=2", "take no count"),

@@ -33,7 +33,7 @@ EXEMPT_PATHS = {
     "benchmarks/release_notes/score.py": "it also runs on earlier releases",
 }
 EXEMPT_PHRASES = {
-    r"--tank-[\w-]*|--world\b|--wishes\b": "released options",
+    r"--tank-[\w-]*": "options of the pytest plugin",
     r"\btank_(?:cluster|simulation|model)\b": "released fixtures and settings of the pytest plugin",
     r'"\w+"': "a stored value, such as a JSON key, in double quotes",
     r"\bActualStateOfWorld\b|\bwritable[ _]layer\b": "terms of Kubernetes",

@@ -21,8 +21,8 @@ from tests.support.paths import ROOT
 def test_an_example_is_found_and_finds_something(
     wavetank: Callable[..., Any], name: str, model_name: str, broken: str
 ) -> None:
-    command = ["hunt", "--world", model_name, "--with", f"examples/{name}.py", "--no-save"]
-    done = wavetank(*command, "--budget", "60000", folder=ROOT)
+    command = ["hunt", "--model", model_name, "--with", f"examples/{name}.py", "--no-save"]
+    done = wavetank(*command, "--steps", "60000", folder=ROOT)
     assert done.returncode == 1, done.stdout + done.stderr
     assert broken in done.stdout
 
@@ -42,7 +42,7 @@ def test_the_kubernetes_invariants(
     done = wavetank(
         *("hunt", "--model", "kube", "--plain", "--with", "examples/kube_invariant.py"),
         *("--start-converged", "--faults", "none", "--user-operations", operations),
-        *("--invariant", invariant, "--budget", "2000" if code else "200", "--no-save"),
+        *("--invariant", invariant, "--steps", "2000" if code else "200", "--no-save"),
         folder=ROOT,
     )
     assert done.returncode == code, done.stdout + done.stderr

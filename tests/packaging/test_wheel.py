@@ -263,12 +263,12 @@ def test_mypy_accepts_the_readme_and_finds_typos(kind, request, tmp_path) -> Non
 def test_installed_wheel_is_usable(site: Path, project: Path) -> None:
     shown = installed_python(site, project, "-m", "wavetank", "--version")
     assert shown.stdout == f"wavetank {__version__}\n"
-    listed = installed_python(site, project, "-m", "wavetank", "worlds")
+    listed = installed_python(site, project, "-m", "wavetank", "models")
     assert listed.returncode == 0, listed.stderr
     assert (
         listed.stdout.splitlines()[-1] == "5 models; show one in full with `wavetank models NAME`"
     )
-    hunt = ("-p", "no:cacheprovider", "--tank-defect", "R3", "--tank-budget", "5000")
+    hunt = ("-p", "no:cacheprovider", "--tank-defect", "R3", "--tank-steps", "5000")
     found = installed_python(site, project, "-m", "pytest", *hunt)
     assert found.returncode == 1, found.stderr
     assert "saved traces" in found.stdout
@@ -279,7 +279,10 @@ def test_an_editable_clone_works_beside_a_folder_of_its_name(tmp_path: Path) -> 
     (tmp_path / "wavetank").mkdir()
     environment = {name: value for name, value in os.environ.items() if name != "PYTHONPATH"}
     command = [sys.executable, "-m", "wavetank"]
-    for arguments in (["--version"], ["hunt", "--defect", "R3", "--budget", "5000", "--json"]):
+    for arguments in (
+        ["--version"],
+        ["hunt", "--defect", "R3", "--steps", "5000", "--format=json"],
+    ):
         done = subprocess.run(
             [*command, *arguments], cwd=tmp_path, env=environment, capture_output=True, text=True
         )
@@ -294,14 +297,14 @@ def test_wheel_ships_the_examples_and_traces_named_in_the_docs(site: Path, proje
     port = (
         "check",
         "examples/port",
-        "--budget",
+        "--steps",
         "200",
         "--no-save",
         "--no-questions",
         "--no-patch",
     )
     assert "no errors" in installed_python(site, project, "-m", "wavetank", *port).stdout
-    own = ("hunt", "--with", "examples/own_invariant.py", "--budget", "5000", "--no-save")
+    own = ("hunt", "--with", "examples/own_invariant.py", "--steps", "5000", "--no-save")
     assert "terms_stay_small" in installed_python(site, project, "-m", "wavetank", *own).stdout
     assert installed_python(site, project, "-m", "wavetank", "replay", NAMED).returncode == 1
     shown = installed_python(site, project, "-m", "wavetank", "show", NAMED)

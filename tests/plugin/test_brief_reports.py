@@ -148,7 +148,7 @@ def test_json_keeps_the_released_words_of_a_margin(run, tmp_path):
     command = "wavetank replay traces/*.json --with test_runbook.py"
     for text in (output, run_preloaded(command, tmp_path)[1]):
         assert "this run passes if" in text and not GLOSSARY.search(text)
-    result = json.loads(run_preloaded(f"{command} --json", tmp_path)[1])
+    result = json.loads(run_preloaded(f"{command} --format=json", tmp_path)[1])
     sections = {each["title"]: "\n".join(each["lines"]) for each in result["explanation"]}
     assert sections["Margin"].startswith("this timeline passes if")
 

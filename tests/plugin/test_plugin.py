@@ -108,7 +108,7 @@ def test_trace_that_no_longer_reproduces_fails_with_advice(
 def test_a_trace_that_breaks_without_its_defect_fails(session: pytest.Pytester) -> None:
     """As when a defect has got into the model: the clean model breaks it as well."""
     session.makepyfile(mine=OWN_INVARIANT)
-    own = ("--tank-invariants", "mine.py")
+    own = ("--tank-with", "mine.py")
     _run_pytest(session, *own, *HUNT_OWN).assert_outcomes(failed=1)
     (clean,) = (session.path / "traces").iterdir()
     parts = json.loads(clean.read_text())
@@ -170,7 +170,7 @@ def test_an_emptied_trace_fails(session: pytest.Pytester, found: Trace) -> None:
 @pytest.mark.slow
 def test_hunt_options_run_only_the_hunt(session: pytest.Pytester) -> None:
     session.makepyfile(test_other="def test_other(): assert False")
-    result = _run_pytest(session, "--tank-defect", "R3", "--tank-budget", "5000", "-v")
+    result = _run_pytest(session, "--tank-defect", "R3", "--tank-steps", "5000", "-v")
     result.assert_outcomes(failed=1)
     result.stdout.fnmatch_lines(
         [
@@ -190,17 +190,23 @@ def test_hunt_options_run_only_the_hunt(session: pytest.Pytester) -> None:
 def test_hunt_without_a_finding_passes_and_reports_coverage(
     session: pytest.Pytester,
 ) -> None:
-    result = _run_pytest(
-        session, "--tank-layer", "raft", "--tank-budget", "300", "--tank-seed", "5"
-    )
+    result = _run_pytest(session, "--tank-model", "raft", "--tank-steps", "300", "--tank-seed", "5")
     result.assert_outcomes(passed=1)
     result.stdout.fnmatch_lines(["PASSED: no violation found (model raft; *, seed 5)"])
 
 
 @pytest.mark.slow
+def test_an_unknown_setting_is_an_error(session: pytest.Pytester) -> None:
+    session.makeini("[pytest]\ntank_invariants = mine.py")
+    result = _run_pytest(session)
+    assert result.ret == pytest.ExitCode.USAGE_ERROR
+    result.stderr.fnmatch_lines(["*tox.ini: unknown setting 'tank_invariants'; *tank_with*"])
+
+
+@pytest.mark.slow
 def test_the_configuration_file_has_the_same_options(session: pytest.Pytester) -> None:
-    session.makeini("[pytest]\ntank_budget = 300\ntank_seed = 9\ntank_save = no")
-    result = _run_pytest(session, "--tank-layer", "raft")
+    session.makeini("[pytest]\ntank_steps = 300\ntank_seed = 9\ntank_save = no")
+    result = _run_pytest(session, "--tank-model", "raft")
     result.stdout.fnmatch_lines(["PASSED: * (model raft; * steps*, seed 9)"])
 
 
@@ -208,17 +214,17 @@ def test_the_configuration_file_has_the_same_options(session: pytest.Pytester) -
 @pytest.mark.parametrize(
     "options, said",
     [
-        (("--tank-layer", "rafft"), "unknown model 'rafft'; did you mean 'raft'*"),
+        (("--tank-model", "rafft"), "unknown model 'rafft'; did you mean 'raft'*"),
         (("--tank-defect", "R33"), "unknown defect 'R33'; did you mean *"),
-        (("--tank-layer", "raft", "--tank-invariant", "x"), "unknown invariant 'x' *"),
-        (("--tank-layer", "raft", "--tank-budget", "soon"), "budget 'soon': expected *"),
-        (("--tank-layer", "raft", "--tank-seed", "soon"), "--tank-seed soon: expected *"),
-        (("--tank-seed=--5", "--tank-layer", "raft"), "--tank-seed --5: expected *"),
+        (("--tank-model", "raft", "--tank-invariant", "x"), "unknown invariant 'x' *"),
+        (("--tank-model", "raft", "--tank-timeout", "soon"), "--tank-timeout soon: expected *"),
+        (("--tank-model", "raft", "--tank-seed", "soon"), "--tank-seed soon: expected *"),
+        (("--tank-seed=--5", "--tank-model", "raft"), "--tank-seed --5: expected *"),
         (
-            ("--tank-layer", "raft", "--tank-save", "conftest.py"),
+            ("--tank-model", "raft", "--tank-save", "conftest.py"),
             "--tank-save *cannot be a folder*",
         ),
-        (("--tank-invariants", "none.py"), "none.py: no such file*"),
+        (("--tank-with", "none.py"), "none.py: no such file*"),
     ],
 )
 def test_bad_options_are_one_message(
@@ -233,7 +239,7 @@ def test_bad_options_are_one_message(
 @pytest.mark.slow
 def test_failed_machine_prints_its_steps_and_saves_a_trace(session: pytest.Pytester) -> None:
     session.makepyfile(mine=OWN_INVARIANT, test_machine=MACHINE)
-    result = _run_pytest(session, "--tank-invariants", "mine.py", "test_machine.py")
+    result = _run_pytest(session, "--tank-with", "mine.py", "test_machine.py")
     result.assert_outcomes(failed=1)
     result.stdout.fnmatch_lines(
         ["member_2_keeps_out is violated in 1 step:", "*member 2 is in term *", "* 1. *", "saved *"]
@@ -249,7 +255,7 @@ def test_trace_of_a_custom_invariant_fails_if_that_is_not_loaded(
 ) -> None:
     """The file's name is unique: a forked session inherits what other tests have loaded."""
     session.makepyfile(keeps_out=OWN_INVARIANT)
-    own = ("--tank-invariants", "keeps_out.py")
+    own = ("--tank-with", "keeps_out.py")
     _run_pytest(session, *own, *HUNT_OWN).assert_outcomes(failed=1)
     result = _run_pytest(session)
     result.assert_outcomes(failed=1)
@@ -278,7 +284,7 @@ def test_interrupt_while_shrinking_saves_the_counterexample_and_exits(
 ) -> None:
     with (session.path / "conftest.py").open("a") as conftest:
         conftest.write(INTERRUPTED)
-    result = _run_pytest(session, "--tank-defect", "R6", "--tank-budget", "20000")
+    result = _run_pytest(session, "--tank-defect", "R6", "--tank-steps", "20000")
     assert result.ret == pytest.ExitCode.INTERRUPTED
     result.assert_outcomes(failed=1)
     result.stdout.fnmatch_lines(
@@ -290,7 +296,7 @@ def test_interrupt_while_shrinking_saves_the_counterexample_and_exits(
 @pytest.mark.slow
 def test_unwritable_counterexample_is_reported(session: pytest.Pytester) -> None:
     (session.path / "traces").write_text("not a folder")
-    result = _run_pytest(session, "--tank-defect", "R3", "--tank-budget", "5000")
+    result = _run_pytest(session, "--tank-defect", "R3", "--tank-steps", "5000")
     result.assert_outcomes(failed=1)
     result.stdout.fnmatch_lines(
         ["*is violated in * steps:", "  1. *", "not saved: *traces: cannot *"]
@@ -299,7 +305,7 @@ def test_unwritable_counterexample_is_reported(session: pytest.Pytester) -> None
 
 @pytest.mark.slow
 def test_a_defect_that_is_not_found_is_no_pass(session: pytest.Pytester) -> None:
-    result = _run_pytest(session, "--tank-defect", "E10", "--tank-budget", "100")
+    result = _run_pytest(session, "--tank-defect", "E10", "--tank-steps", "100")
     result.assert_outcomes(skipped=1)
     result.stdout.fnmatch_lines(["*E10 was not found*"])
 
@@ -380,7 +386,7 @@ def test_the_root_conftest_loads_the_plugin_where_it_is_not_installed(
     root = ROOT
     session.makeconftest((root / "conftest.py").read_text())
     monkeypatch.setenv("PYTHONPATH", str(root))
-    _run_pytest(session, "--tank-layer", "raft", "--tank-budget", "100").assert_outcomes(passed=1)
+    _run_pytest(session, "--tank-model", "raft", "--tank-steps", "100").assert_outcomes(passed=1)
 
 
 PROPERTY = """

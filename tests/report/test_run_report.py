@@ -44,7 +44,7 @@ def test_hunt_writes_its_counterexample(tmp_path, capsys):
 def test_check_writes_its_findings_with_their_traces(tmp_path):
     (tmp_path / "app.yaml").write_text(BLOCKED_DRAIN)
     page = tmp_path / "report.html"
-    command = ["check", str(tmp_path / "app.yaml"), "--budget", "100", "--no-save"]
+    command = ["check", str(tmp_path / "app.yaml"), "--steps", "100", "--no-save"]
     assert main([*command, "--no-questions", "--no-patch", "--html", str(page)]) == 1
     shown = [each for each in embedded_report(page)["findings"] if each["trace"]]
     assert any("PodDisruptionBudget" in " ".join(each["lines"]) for each in shown)

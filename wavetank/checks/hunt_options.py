@@ -30,7 +30,6 @@ TIMELINE_STEPS_PER_HUNT_STEP = 20
 QUESTION_STEPS_FACTOR = 10
 """The budget of the default questions for each distinct workload, relative to that of timelines."""
 
-MAX_WARM_UP = 100
 MAX_USER_OPERATIONS = 1_000
 
 
@@ -40,23 +39,21 @@ class HuntOptions:
 
     - ``faults``: the maximum occurrences of each fault in a run, by name.
     - ``max_user_operations``: the maximum number of user operations in a run.
-    - ``warm_up``: the number of fair rounds (in which all components run) before a run begins.
     - ``restrictions``: limits on the hunt, which is then the only place where the user's own
       invariants are checked.
     """
 
     faults: FrozenMap[str, int] | None = None
     max_user_operations: int | None = None
-    warm_up: int | None = None
     restrictions: Restrictions = UNRESTRICTED
 
     def __attrs_post_init__(self) -> None:
-        for name, value, maximum in (
-            ("max-user-operations", self.max_user_operations, MAX_USER_OPERATIONS),
-            ("warm-up", self.warm_up, MAX_WARM_UP),
-        ):
-            if value is not None and not 0 <= value <= maximum:
-                raise BadInput(f"--{name} {value}: expected a number from 0 to {maximum:,}")
+        count = self.max_user_operations
+        if count is not None and not 0 <= count <= MAX_USER_OPERATIONS:
+            raise BadInput(
+                f"--max-user-operations {count}: "
+                f"expected a number from 0 to {MAX_USER_OPERATIONS:,}"
+            )
 
     def of(self, config: KubeConfig) -> KubeConfig:
         """Return the configuration with these overrides."""
@@ -67,7 +64,6 @@ class HuntOptions:
             max_user_operations=config.max_user_operations
             if self.max_user_operations is None
             else self.max_user_operations,
-            warm_up=config.warm_up if self.warm_up is None else self.warm_up,
         )
 
 

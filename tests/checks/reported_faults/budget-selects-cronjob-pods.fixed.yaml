@@ -1,6 +1,6 @@
 # On a real cluster: it works; this is budget-selects-cronjob-pods.yaml put right.
 # The right answer: no finding, exit 0.
-# Run: wavetank check budget-selects-cronjob-pods.fixed.yaml --budget 60 --no-save
+# Run: wavetank check budget-selects-cronjob-pods.fixed.yaml --steps 60 --no-save
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: batch, namespace: shop}

@@ -1,7 +1,7 @@
 # On a real cluster: while a pod of the CronJob exists, the budget cannot count its pods and refuses
 #   every eviction.
 # The right answer: exit 1: the budget blocks drains. With a Job in a dump, check and whatif say so.
-# Run: wavetank check budget-selects-cronjob-pods.yaml --budget 60 --no-save
+# Run: wavetank check budget-selects-cronjob-pods.yaml --steps 60 --no-save
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: batch, namespace: shop}

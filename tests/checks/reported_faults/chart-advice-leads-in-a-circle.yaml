@@ -2,7 +2,7 @@
 #   for it.
 # The right answer: no advice to use RollingUpdate or two replicas: both make pods wait for the
 #   volume.
-# Run: wavetank check chart-advice-leads-in-a-circle.yaml --budget 60 --no-save
+# Run: wavetank check chart-advice-leads-in-a-circle.yaml --steps 60 --no-save
 apiVersion: storage.k8s.io/v1
 kind: StorageClass
 metadata: {name: disk}

@@ -1,7 +1,7 @@
 # On a real cluster: it works: 8081 is the usual health port of controller-runtime, and need not be
 #   listed.
 # The right answer: no finding, exit 0.
-# Run: wavetank check chart-default-probe-port.yaml --budget 60 --no-save
+# Run: wavetank check chart-default-probe-port.yaml --steps 60 --no-save
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: operator, namespace: shop}

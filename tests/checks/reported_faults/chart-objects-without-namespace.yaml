@@ -2,7 +2,7 @@
 #   works.
 # The right answer: no finding, exit 0 (by an option for the namespace, or by taking the only one
 #   that is named).
-# Run: wavetank check chart-objects-without-namespace.yaml --budget 60 --no-save
+# Run: wavetank check chart-objects-without-namespace.yaml --steps 60 --no-save
 ---
 # Source: shop/templates/part-0.yaml
 apiVersion: v1

@@ -1,7 +1,7 @@
 # On a real cluster: nothing: the budget is for a component that is switched off, and every workload
 #   has its own.
 # The right answer: a warning at most, exit 0.
-# Run: wavetank check chart-spare-budget.yaml --budget 60 --no-save
+# Run: wavetank check chart-spare-budget.yaml --steps 60 --no-save
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: controller, namespace: shop}

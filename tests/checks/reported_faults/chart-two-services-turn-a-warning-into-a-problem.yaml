@@ -1,6 +1,6 @@
 # On a real cluster: the only pod is replaced without a surge: a short outage.
 # The right answer: one warning, exit 0, as when the two Services come in the other order.
-# Run: wavetank check chart-two-services-turn-a-warning-into-a-problem.yaml --budget 60 --no-save
+# Run: wavetank check chart-two-services-turn-a-warning-into-a-problem.yaml --steps 60 --no-save
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: query, namespace: shop}

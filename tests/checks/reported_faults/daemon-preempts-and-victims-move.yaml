@@ -1,6 +1,6 @@
 # On a real cluster: it works: the daemon preempts one pod on w1, which moves to an empty node.
 # The right answer: exit 0, at most a warning about the preemption.
-# Run: wavetank check daemon-preempts-and-victims-move.yaml --budget 60 --no-save
+# Run: wavetank check daemon-preempts-and-victims-move.yaml --steps 60 --no-save
 apiVersion: v1
 kind: Node
 metadata:

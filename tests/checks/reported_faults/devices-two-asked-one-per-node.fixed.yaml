@@ -1,6 +1,6 @@
 # On a real cluster: it works; this is devices-two-asked-one-per-node.yaml put right.
 # The right answer: no finding, exit 0.
-# Run: wavetank check devices-two-asked-one-per-node.fixed.yaml --budget 60 --no-save
+# Run: wavetank check devices-two-asked-one-per-node.fixed.yaml --steps 60 --no-save
 apiVersion: v1
 kind: Node
 metadata:

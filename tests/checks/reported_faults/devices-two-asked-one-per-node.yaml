@@ -1,6 +1,6 @@
 # On a real cluster: the pod asks for two devices, and each node has one: it stays pending.
 # The right answer: exit 1, naming the claim.
-# Run: wavetank check devices-two-asked-one-per-node.yaml --budget 60 --no-save
+# Run: wavetank check devices-two-asked-one-per-node.yaml --steps 60 --no-save
 apiVersion: v1
 kind: Node
 metadata:

@@ -1,6 +1,6 @@
 # On a real cluster: it works: the cordoned node is tainted and does not count as a domain.
 # The right answer: no finding, exit 0.
-# Run: wavetank check drain-with-honoured-taints.yaml --budget 60 --no-save
+# Run: wavetank check drain-with-honoured-taints.yaml --steps 60 --no-save
 apiVersion: v1
 kind: Node
 metadata:

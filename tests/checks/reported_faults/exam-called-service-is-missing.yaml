@@ -1,7 +1,7 @@
 # On a real cluster: web calls cart.shop.svc.cluster.local, and there is no such Service, though
 #   Deployment cart is there.
 # The right answer: a warning that names the missing Service.
-# Run: wavetank check exam-called-service-is-missing.yaml --budget 60 --no-save
+# Run: wavetank check exam-called-service-is-missing.yaml --steps 60 --no-save
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: cart, namespace: shop}

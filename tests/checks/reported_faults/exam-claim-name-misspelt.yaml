@@ -1,6 +1,6 @@
 # On a real cluster: the pod stays pending: its claim is not there.
 # The right answer: one finding, with the near name data.
-# Run: wavetank check exam-claim-name-misspelt.yaml --budget 60 --no-save
+# Run: wavetank check exam-claim-name-misspelt.yaml --steps 60 --no-save
 apiVersion: storage.k8s.io/v1
 kind: StorageClass
 metadata: {name: disk}

@@ -1,6 +1,6 @@
 # On a real cluster: web asks only an outside resolver, so the name of Service api is not found.
 # The right answer: a warning that names dnsPolicy.
-# Run: wavetank check exam-dns-policy-none.yaml --budget 60 --no-save
+# Run: wavetank check exam-dns-policy-none.yaml --steps 60 --no-save
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: api, namespace: shop}

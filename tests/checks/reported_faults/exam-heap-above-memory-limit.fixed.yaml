@@ -1,6 +1,6 @@
 # On a real cluster: it works; this is exam-heap-above-memory-limit.yaml put right.
 # The right answer: no finding, exit 0.
-# Run: wavetank check exam-heap-above-memory-limit.fixed.yaml --budget 60 --no-save
+# Run: wavetank check exam-heap-above-memory-limit.fixed.yaml --steps 60 --no-save
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: web, namespace: shop}

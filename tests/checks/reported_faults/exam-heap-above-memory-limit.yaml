@@ -1,7 +1,7 @@
 # On a real cluster: the heap may grow to 1 GiB under a limit of 300Mi: the container is killed when
 #   it does.
 # The right answer: a warning that names the heap and the limit.
-# Run: wavetank check exam-heap-above-memory-limit.yaml --budget 60 --no-save
+# Run: wavetank check exam-heap-above-memory-limit.yaml --steps 60 --no-save
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: web, namespace: shop}

@@ -1,6 +1,6 @@
 # On a real cluster: the init container waits for a Service that is not there: no pod ever starts.
 # The right answer: a warning that names old-settings.
-# Run: wavetank check exam-init-waits-for-missing-service.yaml --budget 60 --no-save
+# Run: wavetank check exam-init-waits-for-missing-service.yaml --steps 60 --no-save
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: settings, namespace: shop}

@@ -1,6 +1,6 @@
 # On a real cluster: the policy drops all traffic to and from the pods of Service pay.
 # The right answer: at least a warning that nobody can reach the Service.
-# Run: wavetank check exam-policy-isolates-a-service.yaml --budget 60 --no-save
+# Run: wavetank check exam-policy-isolates-a-service.yaml --steps 60 --no-save
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: pay, namespace: shop}

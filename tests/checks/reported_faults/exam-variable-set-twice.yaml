@@ -1,6 +1,6 @@
 # On a real cluster: the second UPSTREAM hides the first.
 # The right answer: a warning that names the variable.
-# Run: wavetank check exam-variable-set-twice.yaml --budget 60 --no-save
+# Run: wavetank check exam-variable-set-twice.yaml --steps 60 --no-save
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: web, namespace: shop}

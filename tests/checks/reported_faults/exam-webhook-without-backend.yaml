@@ -1,7 +1,7 @@
 # On a real cluster: the webhook fails closed and its Service does not exist: no pod of namespace
 #   shop is created.
 # The right answer: at least a warning, naming the webhook and the missing Service.
-# Run: wavetank check exam-webhook-without-backend.yaml --budget 60 --no-save
+# Run: wavetank check exam-webhook-without-backend.yaml --steps 60 --no-save
 apiVersion: v1
 kind: Namespace
 metadata:

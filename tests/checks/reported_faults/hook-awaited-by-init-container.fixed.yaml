@@ -1,6 +1,6 @@
 # On a real cluster: it works; this is hook-awaited-by-init-container.yaml put right.
 # The right answer: no finding, exit 0.
-# Run: wavetank check hook-awaited-by-init-container.fixed.yaml --budget 60 --no-save
+# Run: wavetank check hook-awaited-by-init-container.fixed.yaml --steps 60 --no-save
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: web, namespace: shop}

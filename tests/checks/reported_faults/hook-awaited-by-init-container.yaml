@@ -1,7 +1,7 @@
 # On a real cluster: with helm --wait, Flux or Argo CD the hook runs only when the pods are ready,
 #   and they wait for the hook.
 # The right answer: at least a warning that the installation waits for itself.
-# Run: wavetank check hook-awaited-by-init-container.yaml --budget 60 --no-save
+# Run: wavetank check hook-awaited-by-init-container.yaml --steps 60 --no-save
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: web, namespace: shop}

@@ -1,6 +1,6 @@
 # On a real cluster: it works; this is job-with-ordinary-sidecar.yaml put right.
 # The right answer: nothing about the sidecar; exit 0.
-# Run: wavetank check job-with-ordinary-sidecar.fixed.yaml --budget 60 --no-save
+# Run: wavetank check job-with-ordinary-sidecar.fixed.yaml --steps 60 --no-save
 apiVersion: batch/v1
 kind: CronJob
 metadata: {name: export, namespace: shop}

@@ -1,7 +1,7 @@
 # On a real cluster: the proxy never ends, so the first run never completes and Forbid keeps all
 #   later ones back.
 # The right answer: a finding that names container sql-proxy and suggests a native sidecar.
-# Run: wavetank check job-with-ordinary-sidecar.yaml --budget 60 --no-save
+# Run: wavetank check job-with-ordinary-sidecar.yaml --steps 60 --no-save
 apiVersion: batch/v1
 kind: CronJob
 metadata: {name: export, namespace: shop}

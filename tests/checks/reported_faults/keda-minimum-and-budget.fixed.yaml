@@ -1,6 +1,6 @@
 # On a real cluster: it works; this is keda-minimum-and-budget.yaml put right.
 # The right answer: no finding, exit 0.
-# Run: wavetank check keda-minimum-and-budget.fixed.yaml --budget 60 --no-save
+# Run: wavetank check keda-minimum-and-budget.fixed.yaml --steps 60 --no-save
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: web, namespace: shop}

@@ -1,6 +1,6 @@
 # On a real cluster: KEDA scales down to 2 pods, and minAvailable 2 then blocks every drain.
 # The right answer: exit 1, as with a HorizontalPodAutoscaler.
-# Run: wavetank check keda-minimum-and-budget.yaml --budget 60 --no-save
+# Run: wavetank check keda-minimum-and-budget.yaml --steps 60 --no-save
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: web, namespace: shop}

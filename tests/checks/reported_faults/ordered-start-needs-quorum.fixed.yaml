@@ -1,6 +1,6 @@
 # On a real cluster: it works; this is ordered-start-needs-quorum.yaml put right.
 # The right answer: no finding, exit 0.
-# Run: wavetank check ordered-start-needs-quorum.fixed.yaml --budget 60 --no-save
+# Run: wavetank check ordered-start-needs-quorum.fixed.yaml --steps 60 --no-save
 apiVersion: apps/v1
 kind: StatefulSet
 metadata: {name: bus, namespace: shop}

@@ -2,7 +2,7 @@
 #   one.
 # The right answer: exit 1: the StatefulSet never comes up. There is no annotation for readiness
 #   that needs peers; pods-needed is the nearest.
-# Run: wavetank check ordered-start-needs-quorum.yaml --budget 60 --no-save
+# Run: wavetank check ordered-start-needs-quorum.yaml --steps 60 --no-save
 apiVersion: apps/v1
 kind: StatefulSet
 metadata: {name: bus, namespace: shop}

@@ -1,6 +1,6 @@
 # On a real cluster: it works; this is pod-security-restricted.yaml put right.
 # The right answer: no finding, exit 0.
-# Run: wavetank check pod-security-restricted.fixed.yaml --budget 60 --no-save
+# Run: wavetank check pod-security-restricted.fixed.yaml --steps 60 --no-save
 apiVersion: v1
 kind: Namespace
 metadata:

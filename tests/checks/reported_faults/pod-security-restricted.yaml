@@ -1,7 +1,7 @@
 # On a real cluster: the namespace enforces the restricted profile, so no pod of the Deployment is
 #   ever created.
 # The right answer: exit 1: pods are refused by Pod Security, with the fields that are lacking.
-# Run: wavetank check pod-security-restricted.yaml --budget 60 --no-save
+# Run: wavetank check pod-security-restricted.yaml --steps 60 --no-save
 apiVersion: v1
 kind: Namespace
 metadata:

@@ -1,6 +1,6 @@
 # On a real cluster: it works; this is policy-blocks-dns.yaml put right.
 # The right answer: no finding, exit 0.
-# Run: wavetank check policy-blocks-dns.fixed.yaml --budget 60 --no-save
+# Run: wavetank check policy-blocks-dns.fixed.yaml --steps 60 --no-save
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: api, namespace: shop}

@@ -1,6 +1,6 @@
 # On a real cluster: the egress policy leaves out port 53, so web cannot resolve the name api.
 # The right answer: at least a warning that the pods cannot reach DNS.
-# Run: wavetank check policy-blocks-dns.yaml --budget 60 --no-save
+# Run: wavetank check policy-blocks-dns.yaml --steps 60 --no-save
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: api, namespace: shop}

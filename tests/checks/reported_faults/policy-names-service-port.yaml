@@ -1,7 +1,7 @@
 # On a real cluster: the policy admits port 80, the pods listen on 8080: every request to the
 #   Service is dropped.
 # The right answer: exit 1: the policy lets no request reach Service web.
-# Run: wavetank check policy-names-service-port.yaml --budget 60 --no-save
+# Run: wavetank check policy-names-service-port.yaml --steps 60 --no-save
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: web, namespace: shop}

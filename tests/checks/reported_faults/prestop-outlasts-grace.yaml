@@ -1,7 +1,7 @@
 # On a real cluster: the hook sleeps 35 s of a grace period of 30: the container gets 2 s to stop
 #   and is killed.
 # The right answer: a warning that names terminationGracePeriodSeconds.
-# Run: wavetank check prestop-outlasts-grace.yaml --budget 60 --no-save
+# Run: wavetank check prestop-outlasts-grace.yaml --steps 60 --no-save
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: web, namespace: shop}

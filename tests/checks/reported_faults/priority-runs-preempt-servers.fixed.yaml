@@ -1,6 +1,6 @@
 # On a real cluster: it works; this is priority-runs-preempt-servers.yaml put right.
 # The right answer: nothing about preemption; exit 0.
-# Run: wavetank check priority-runs-preempt-servers.fixed.yaml --budget 60 --no-save
+# Run: wavetank check priority-runs-preempt-servers.fixed.yaml --steps 60 --no-save
 apiVersion: v1
 kind: Node
 metadata:

@@ -1,7 +1,7 @@
 # On a real cluster: each run of the CronJob preempts a pod of Deployment code, for no node has room
 #   otherwise.
 # The right answer: a warning that the runs preempt the servers.
-# Run: wavetank check priority-runs-preempt-servers.yaml --budget 60 --no-save
+# Run: wavetank check priority-runs-preempt-servers.yaml --steps 60 --no-save
 apiVersion: v1
 kind: Node
 metadata:

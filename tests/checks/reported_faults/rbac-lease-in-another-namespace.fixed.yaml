@@ -1,6 +1,6 @@
 # On a real cluster: it works; this is rbac-lease-in-another-namespace.yaml put right.
 # The right answer: no finding, exit 0.
-# Run: wavetank check rbac-lease-in-another-namespace.fixed.yaml --budget 60 --no-save
+# Run: wavetank check rbac-lease-in-another-namespace.fixed.yaml --steps 60 --no-save
 apiVersion: v1
 kind: ServiceAccount
 metadata: {name: operator, namespace: shop}

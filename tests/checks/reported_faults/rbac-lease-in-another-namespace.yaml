@@ -1,7 +1,7 @@
 # On a real cluster: the operator wants its Lease in kube-system and may have Leases only in shop:
 #   it never leads.
 # The right answer: a warning that names the Lease and the namespace.
-# Run: wavetank check rbac-lease-in-another-namespace.yaml --budget 60 --no-save
+# Run: wavetank check rbac-lease-in-another-namespace.yaml --steps 60 --no-save
 apiVersion: v1
 kind: ServiceAccount
 metadata: {name: operator, namespace: shop}

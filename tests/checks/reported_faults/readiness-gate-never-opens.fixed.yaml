@@ -1,6 +1,6 @@
 # On a real cluster: it works; this is readiness-gate-never-opens.yaml put right.
 # The right answer: no finding, exit 0.
-# Run: wavetank check readiness-gate-never-opens.fixed.yaml --budget 60 --no-save
+# Run: wavetank check readiness-gate-never-opens.fixed.yaml --steps 60 --no-save
 apiVersion: v1
 kind: Node
 metadata:

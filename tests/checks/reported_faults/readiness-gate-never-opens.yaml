@@ -1,7 +1,7 @@
 # On a real cluster: in this dump no pod is ready, for nobody sets the condition of its gate: the
 #   Service is down.
 # The right answer: exit 1, naming the gate.
-# Run: wavetank check readiness-gate-never-opens.yaml --budget 60 --no-save
+# Run: wavetank check readiness-gate-never-opens.yaml --steps 60 --no-save
 apiVersion: v1
 kind: Node
 metadata:

@@ -1,6 +1,6 @@
 # On a real cluster: it works; this is rollout-spread-counts-tainted-nodes.yaml put right.
 # The right answer: no finding, exit 0.
-# Run: wavetank check rollout-spread-counts-tainted-nodes.fixed.yaml --budget 60 --no-save
+# Run: wavetank check rollout-spread-counts-tainted-nodes.fixed.yaml --steps 60 --no-save
 apiVersion: v1
 kind: Node
 metadata:

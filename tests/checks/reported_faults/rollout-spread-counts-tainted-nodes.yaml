@@ -1,7 +1,7 @@
 # On a real cluster: the tainted control-plane nodes count as empty domains, so 2 of the 5 pods stay
 #   pending.
 # The right answer: exit 1, as for the same Deployment.
-# Run: wavetank check rollout-spread-counts-tainted-nodes.yaml --budget 60 --no-save
+# Run: wavetank check rollout-spread-counts-tainted-nodes.yaml --steps 60 --no-save
 apiVersion: v1
 kind: Node
 metadata:

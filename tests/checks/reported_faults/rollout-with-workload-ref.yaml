@@ -1,6 +1,6 @@
 # On a real cluster: it works: the Rollout runs 3 pods of the Deployment's template.
 # The right answer: no finding, exit 0.
-# Run: wavetank check rollout-with-workload-ref.yaml --budget 60 --no-save
+# Run: wavetank check rollout-with-workload-ref.yaml --steps 60 --no-save
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: web, namespace: shop}

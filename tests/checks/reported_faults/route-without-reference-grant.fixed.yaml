@@ -1,6 +1,6 @@
 # On a real cluster: it works; this is route-without-reference-grant.yaml put right.
 # The right answer: no finding, exit 0.
-# Run: wavetank check route-without-reference-grant.fixed.yaml --budget 60 --no-save
+# Run: wavetank check route-without-reference-grant.fixed.yaml --steps 60 --no-save
 apiVersion: v1
 kind: Namespace
 metadata:

@@ -1,7 +1,7 @@
 # On a real cluster: the route names a Service of another namespace without a ReferenceGrant:
 #   requests get 500.
 # The right answer: exit 1, naming the missing ReferenceGrant.
-# Run: wavetank check route-without-reference-grant.yaml --budget 60 --no-save
+# Run: wavetank check route-without-reference-grant.yaml --steps 60 --no-save
 apiVersion: v1
 kind: Namespace
 metadata:

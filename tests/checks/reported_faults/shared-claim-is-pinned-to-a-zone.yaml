@@ -1,6 +1,6 @@
 # On a real cluster: it works: an NFS volume can be mounted in every zone.
 # The right answer: no finding, exit 0.
-# Run: wavetank check shared-claim-is-pinned-to-a-zone.yaml --budget 60 --no-save
+# Run: wavetank check shared-claim-is-pinned-to-a-zone.yaml --steps 60 --no-save
 apiVersion: v1
 kind: Node
 metadata:

@@ -1,7 +1,7 @@
 # On a real cluster: applying this over the old version fails: the selector of a Deployment is
 #   immutable.
 # The right answer: exit 1, naming spec.selector of Deployment api.
-# Run: wavetank check upgrade-selector-changes.old.yaml upgrade-selector-changes.yaml --budget 60 --no-save
+# Run: wavetank check upgrade-selector-changes.old.yaml upgrade-selector-changes.yaml --steps 60 --no-save
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: api, namespace: shop}

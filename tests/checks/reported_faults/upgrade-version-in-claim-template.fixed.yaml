@@ -1,6 +1,6 @@
 # On a real cluster: it works; this is upgrade-version-in-claim-template.yaml put right.
 # The right answer: no finding, exit 0.
-# Run: wavetank check upgrade-version-in-claim-template.fixed.yaml --budget 60 --no-save
+# Run: wavetank check upgrade-version-in-claim-template.fixed.yaml --steps 60 --no-save
 apiVersion: storage.k8s.io/v1
 kind: StorageClass
 metadata: {name: disk}

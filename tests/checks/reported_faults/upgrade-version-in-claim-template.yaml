@@ -1,7 +1,7 @@
 # On a real cluster: it installs, and every later version of the chart is refused: the version
 #   labels stand in the immutable volumeClaimTemplates.
 # The right answer: at least a warning that the next upgrade is refused.
-# Run: wavetank check upgrade-version-in-claim-template.yaml --budget 60 --no-save
+# Run: wavetank check upgrade-version-in-claim-template.yaml --steps 60 --no-save
 apiVersion: storage.k8s.io/v1
 kind: StorageClass
 metadata: {name: disk}

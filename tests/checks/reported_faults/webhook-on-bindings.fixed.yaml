@@ -1,6 +1,6 @@
 # On a real cluster: it works; this is webhook-on-bindings.yaml put right.
 # The right answer: no finding, exit 0.
-# Run: wavetank check webhook-on-bindings.fixed.yaml --budget 60 --no-save
+# Run: wavetank check webhook-on-bindings.fixed.yaml --steps 60 --no-save
 apiVersion: v1
 kind: Namespace
 metadata:

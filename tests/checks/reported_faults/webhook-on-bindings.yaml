@@ -1,7 +1,7 @@
 # On a real cluster: once the webhook's pods are lost together, no pod outside kube-system can be
 #   bound, its own included.
 # The right answer: exit 1: a webhook keeps its own pods out.
-# Run: wavetank check webhook-on-bindings.yaml --budget 60 --no-save
+# Run: wavetank check webhook-on-bindings.yaml --steps 60 --no-save
 apiVersion: v1
 kind: Namespace
 metadata:

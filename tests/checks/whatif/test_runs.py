@@ -109,7 +109,7 @@ def test_a_trace_has_claims_unready_pods_and_new_nodes(tmp_path: Path, capsys: A
     first["status"] = pods("db", "n2", ready=False)[0]["status"]
     items = [zonal_storage_class(), workload, first, *rest, budget("db", maxUnavailable=2)]
     items += pods("agent", "n1 n2", owner="DaemonSet")
-    assert run_whatif_command(tmp_path, "upgrade n1 --surge 1 --json", *TWO, *items) == 1
+    assert run_whatif_command(tmp_path, "upgrade n1 --surge 1 --format=json", *TWO, *items) == 1
     said = json.loads(capsys.readouterr().out)
     assert "OrderedReady" in said["problems"][0]["schedule"][-2]["why"]
     assert main(["replay", said["trace"]]) == 1
@@ -123,7 +123,7 @@ def test_a_large_upgrade_fails_early_with_a_small_trace(
     monkeypatch.setattr("wavetank.checks.whatif.trace_recording.MAX_FULL_TRACE_OBJECTS", 0)
     monkeypatch.setattr("wavetank.checks.whatif.drains.MAX_PODS_FOR_FULL_RUN", 0)
     items = [*pods("ballast", "n1", 3, "DaemonSet"), *pods("web", "n2 n2", 2), ONE_MAY_GO]
-    assert run_whatif_command(tmp_path, "upgrade --json", *TWO, *items) == 1
+    assert run_whatif_command(tmp_path, "upgrade --format=json", *TWO, *items) == 1
     said = json.loads(capsys.readouterr().out)
     assert not said["waves"] and "ballast" not in Path(said["trace"]).read_text()
     assert main(["replay", said["trace"]]) == 1

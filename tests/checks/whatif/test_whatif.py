@@ -216,7 +216,11 @@ def run_whatif_command(folder: Path, words: str, *items: Any) -> int:
 def test_a_drain_that_never_ends_has_a_trace(tmp_path: Path, capsys: Any) -> None:
     assert (
         run_whatif_command(
-            tmp_path, "drain n1 --json", *TWO, *pods("web", "n1"), budget("web", minAvailable=1)
+            tmp_path,
+            "drain n1 --format=json",
+            *TWO,
+            *pods("web", "n1"),
+            budget("web", minAvailable=1),
         )
         == 1
     )

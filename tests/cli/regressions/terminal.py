@@ -18,7 +18,7 @@ Wavetank = Callable[..., Any]
 
 def save_counterexample(folder: Path, capsys: Printed, defect: str = "R3") -> Path:
     """A counterexample, saved."""
-    assert main(["hunt", "--defect", defect, "--budget", "5000"]) == 1
+    assert main(["hunt", "--defect", defect, "--steps", "5000"]) == 1
     capsys.readouterr()
     (path,) = (folder / "traces").glob("*.json")
     return path

@@ -36,7 +36,7 @@ def test_interrupt_while_shrinking_reports_and_saves(
     folder: Path, capsys: Printed, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(wavetank.cli.hunt, "hunt_progress_line", interrupted_while_shrinking)
-    assert main(["hunt", "--defect", "R6", "--budget", "20000"]) == 1
+    assert main(["hunt", "--defect", "R6", "--steps", "20000"]) == 1
     out = capsys.readouterr().out
     assert "held" not in out
     assert "no violation" not in out
@@ -65,7 +65,7 @@ def test_sigterm_while_shrinking_reports_and_saves(
     before = signal.signal(signal.SIGTERM, signal.SIG_DFL)
     try:
         monkeypatch.setattr(wavetank.cli.hunt, "hunt_progress_line", terminated_while_shrinking)
-        assert main(["hunt", "--defect", "R6", "--budget", "20000"]) == 1
+        assert main(["hunt", "--defect", "R6", "--steps", "20000"]) == 1
         assert signal.getsignal(signal.SIGTERM) is signal.SIG_DFL
     finally:
         signal.signal(signal.SIGTERM, before)
@@ -87,7 +87,7 @@ def test_an_interrupt_before_anything_is_found_is_no_verdict(
     folder: Path, capsys: Printed, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(wavetank.cli.hunt, "hunt_progress_line", interrupted_at_once)
-    assert main(["hunt", "--world", "raft", "--budget", "20000"]) == 130
+    assert main(["hunt", "--model", "raft", "--steps", "20000"]) == 130
     out = capsys.readouterr().out
     assert "held" not in out
     assert out.splitlines()[-1].startswith("INTERRUPTED: ")
@@ -96,7 +96,7 @@ def test_an_interrupt_before_anything_is_found_is_no_verdict(
 @pytest.mark.slow
 def test_unwritable_counterexample_is_still_reported(folder: Path, capsys: Printed) -> None:
     (folder / "traces").write_text("not a folder")
-    assert main(["hunt", "--defect", "R3", "--budget", "5000"]) == 1
+    assert main(["hunt", "--defect", "R3", "--steps", "5000"]) == 1
     printed = capsys.readouterr()
     assert "  1. " in printed.out
     assert printed.out.splitlines()[-1].endswith("0 saved)")
@@ -106,14 +106,14 @@ def test_unwritable_counterexample_is_still_reported(folder: Path, capsys: Print
 
 def test_save_path_is_validated_before_the_hunt(folder: Path, capsys: Printed) -> None:
     (folder / "README.md").write_text("mine")
-    assert main(["hunt", "--world", "raft", "--budget", "10m", "--save", "README.md"]) == 2
+    assert main(["hunt", "--model", "raft", "--timeout", "10m", "--save", "README.md"]) == 2
     assert "--save README.md: cannot be a folder of traces" in capsys.readouterr().err
     assert main(["check", str(ROOT / "examples/port"), "--save", "README.md/x"]) == 2
 
 
 @pytest.mark.slow
 def test_a_budget_in_seconds_bounds_shrinking_too(folder: Path, capsys: Printed, timed_steps):
-    assert main(["hunt", "--defect", "R6", "--budget", "20s", "--json", "--no-save"]) == 1
+    assert main(["hunt", "--defect", "R6", "--timeout", "20s", "--format=json", "--no-save"]) == 1
     assert 20 <= json.loads(capsys.readouterr().out)["seconds"] < 21
 
 
@@ -122,7 +122,7 @@ def test_the_command_that_is_printed_replays_from_any_folder(
     wavetank: Wavetank, tmp_path: Path
 ) -> None:
     shutil.copy(ROOT / "examples/own_invariant.py", tmp_path / "mine of old.py")
-    found = wavetank("hunt", "--with", "mine of old.py", "--budget", "5000")
+    found = wavetank("hunt", "--with", "mine of old.py", "--steps", "5000")
     (line,) = [each for each in found.stdout.splitlines() if "replay it: " in each]
     command = line.partition("replay it: wavetank ")[2]
     elsewhere = tmp_path / "elsewhere"
@@ -147,7 +147,7 @@ def test_extension_file_is_recognized_by_any_path_spelling(
     for name in ("sub", "moved"):
         (tmp_path / name).mkdir()
     shutil.copy(tmp_path / "mine.py", tmp_path / "moved/mine.py")
-    assert wavetank("hunt", "--with", "mine.py", "--budget", "5000").returncode == 1
+    assert wavetank("hunt", "--with", "mine.py", "--steps", "5000").returncode == 1
     (path,) = (tmp_path / "traces").iterdir()
     again = wavetank("replay", str(path), "--with", given.format(here=tmp_path))
     assert again.returncode == 1, again.stderr

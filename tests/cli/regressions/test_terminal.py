@@ -44,13 +44,13 @@ def test_unsimulated_workloads_do_not_pass(tmp_path: Path, capsys: Printed) -> N
     path = tmp_path / "old.json"
     path.write_text(json.dumps(old))
     web = str(MANIFESTS / "58_only_statefulset_and_daemonset.yaml")
-    assert main(["check", str(path), web, "--budget", "100", "--no-save"]) == 3
+    assert main(["check", str(path), web, "--steps", "100", "--no-save"]) == 3
     assert "not modelled): DeploymentConfig.apps.openshift.io (1)" in capsys.readouterr().out
 
 
 @pytest.mark.slow
 def test_undetected_defect_is_reported_as_missed(folder: Path, capsys: Printed) -> None:
-    assert main(["hunt", "--defect", "E10", "--budget", "200"]) == 3
+    assert main(["hunt", "--defect", "E10", "--steps", "200"]) == 3
     out = capsys.readouterr().out
     assert "UNDECIDED: E10 was not found" in out
     assert "held" not in out
@@ -75,7 +75,7 @@ def test_names_are_not_read_as_markup(folder: Path, capsys: Printed, name: str) 
 @pytest.mark.slow
 def test_evidence_is_not_read_as_markup(wavetank: Wavetank, tmp_path: Path) -> None:
     own = ("--with", str(HERE / "extensions" / "markup_evidence.py"))
-    hunt = ("hunt", "--world", "raft", "--invariant", "brackets_are_shown", "--budget", "5000")
+    hunt = ("hunt", "--model", "raft", "--invariant", "brackets_are_shown", "--steps", "5000")
     assert wavetank(*hunt, *own).returncode == 1
     (path,) = (tmp_path / "traces").iterdir()
     *_, evidence, verdict = wavetank("replay", str(path), *own).stdout.strip().splitlines()
@@ -117,16 +117,16 @@ LONG = "w" * 5000
 @pytest.mark.parametrize(
     "arguments",
     [
-        ["hunt", "--world", LONG],
+        ["hunt", "--model", LONG],
         ["hunt", "--defect", LONG],
         ["hunt", "--invariant", LONG],
-        ["hunt", "--world", f"a/{LONG}"],
+        ["hunt", "--model", f"a/{LONG}"],
         ["check", LONG],
         ["replay", LONG],
         ["show", LONG],
         [LONG],
         ["hunt", f"--{LONG}"],
-        ["hunt", "--world", "a\0b"],
+        ["hunt", "--model", "a\0b"],
         ["replay", "a\0b"],
         ["check", "a\0b"],
         ["hunt", "--save", "a\0b"],
@@ -138,7 +138,7 @@ LONG = "w" * 5000
 def test_a_very_long_or_impossible_name_is_bad_input(
     folder: Path, capsys: Printed, arguments: list[str]
 ) -> None:
-    assert main([*arguments, *(["--budget", "10"] if arguments[0] == "hunt" else [])]) == 2
+    assert main([*arguments, *(["--steps", "10"] if arguments[0] == "hunt" else [])]) == 2
     err = capsys.readouterr().err
     assert err.count("\n") == 1
     assert len(err) < 6000
@@ -164,7 +164,7 @@ def test_eof_on_stdin_ends_the_replay_prompt(
 
 @pytest.mark.slow
 @pytest.mark.skipif(not Path("/dev/full").exists(), reason="a device of Linux")
-@pytest.mark.parametrize("arguments", ["worlds", "worlds --json", "invariants"])
+@pytest.mark.parametrize("arguments", ["models", "models --format=json", "invariants"])
 def test_full_disk_gives_a_one_line_error_and_no_verdict(arguments: str) -> None:
     environment = {**os.environ, "PYTHONPATH": str(ROOT)}
     with Path("/dev/full").open("w") as full:
@@ -187,7 +187,7 @@ def test_a_crash_is_one_line_that_says_how_to_report_it(
         raise KeyError("who knows")
 
     monkeypatch.setattr(wavetank.cli.hunt, "report_hunt", broken)
-    assert main(["hunt", "--world", "raft", "--budget", "10"]) == 70
+    assert main(["hunt", "--model", "raft", "--steps", "10"]) == 70
     err = capsys.readouterr().err
     assert err.count("\n") == 1
     assert "KeyError: 'who knows'" in err
@@ -210,7 +210,7 @@ def test_exception_in_a_user_invariant_is_reported_with_its_line(
     wavetank: Wavetank, tmp_path: Path
 ) -> None:
     (tmp_path / "mine.py").write_text(OWN_FAULTY)
-    done = wavetank("hunt", "--with", "mine.py", "--budget", "500", "--no-save")
+    done = wavetank("hunt", "--with", "mine.py", "--steps", "500", "--no-save")
     assert done.returncode == 2, done.stdout
     assert "mine.py:8: ZeroDivisionError: division by zero" in done.stderr
 
@@ -225,9 +225,9 @@ def test_exception_in_a_user_invariant_is_reported_with_its_line(
         (["hunt", "--bugdet", "10"], "wavetank hunt: unknown argument '--bugdet'; did you mean"),
         (["conform", "raft", ".", "--jsno"], "wavetank conform raft: unknown argument '--jsno'"),
         (["hunt", "--tour", "--defect", "R3"], "--tour cannot be combined with --defect"),
-        (["hunt", "--world", "no/such/place"], "no/such/place: no such file or directory"),
+        (["hunt", "--model", "no/such/place"], "no/such/place: no such file or directory"),
         (
-            ["hunt", "--world", "raft", "--invariant", "deployment_rollout_completes"],
+            ["hunt", "--model", "raft", "--invariant", "deployment_rollout_completes"],
             "is not in the raft model, only in kube, network and full",
         ),
     ],
@@ -243,7 +243,7 @@ def test_usage_error_suggests_the_correct_form(
 
 @pytest.mark.slow
 def test_invariant_option_alone_selects_its_model(folder: Path, capsys: Printed) -> None:
-    main(["hunt", "--invariant", "deployment_rollout_completes", "--budget", "50"])
+    main(["hunt", "--invariant", "deployment_rollout_completes", "--steps", "50"])
     assert "(model kube; " in capsys.readouterr().out.splitlines()[-1]
 
 
@@ -256,8 +256,8 @@ def test_version_is_printed(capsys: Printed) -> None:
 
 @pytest.mark.slow
 def test_actions_have_one_name_in_every_output(folder: Path, capsys: Printed) -> None:
-    main(["hunt", "--world", "raft", "--budget", "50", "--json"])
+    main(["hunt", "--model", "raft", "--steps", "50", "--format=json"])
     hunted = json.loads(capsys.readouterr().out)["actions"]
-    main(["worlds", "--json"])
+    main(["models", "--format=json"])
     raft = next(row for row in json.loads(capsys.readouterr().out) if row["world"] == "raft")
     assert set(hunted) <= {*raft["actions"], *raft["faults"]}

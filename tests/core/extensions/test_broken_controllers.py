@@ -46,7 +46,7 @@ def test_crashing_controller_is_reported_once_and_check_finishes(
 ) -> None:
     monkeypatch.setattr(program, "MAX_PROGRAM_REQUESTS", 500)
     (tmp_path / "mine.py").write_text(CONTROLLER.format(body=body))
-    done = wavetank("check", PORT, "--with", "mine.py", "--budget", "60")
+    done = wavetank("check", PORT, "--with", "mine.py", "--steps", "60")
     assert done.returncode == 1, done.stdout + done.stderr
     assert done.stdout.count(said) == 1, done.stdout
     assert "\n1 error; " in done.stdout

@@ -140,6 +140,6 @@ def test_singleton_holds_and_the_verdict_lists_unchanged_fields(
     wavetank: Callable[..., Any], tmp_path: Path
 ) -> None:
     write_project(tmp_path, ONE_NAME.replace("singleton=False", "singleton=True"))
-    done = wavetank("hunt", "--world", "all.yaml", "--with", "mine.py", "--budget", "400")
+    done = wavetank("hunt", "--model", "all.yaml", "--with", "mine.py", "--steps", "400")
     assert done.returncode == 0, done.stdout + done.stderr
     assert "no user operation changed in any run: Website spec.secretName\n" in done.stdout

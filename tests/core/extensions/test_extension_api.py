@@ -88,7 +88,7 @@ def test_custom_model_is_hunted_listed_replayed_shrunk_and_shown(
 ) -> None:
     (tmp_path / "shop.py").write_text(MODEL_SOURCE)
     own = ("--with", "shop.py")
-    hunted = wavetank("hunt", "--world", "shop", *own, "--budget", "2000")
+    hunted = wavetank("hunt", "--model", "shop", *own, "--steps", "2000")
     assert hunted.returncode == 1, hunted.stderr
     assert "4. a customer pays at till" in hunted.stdout
     (saved,) = (tmp_path / "traces").iterdir()
@@ -109,7 +109,7 @@ def test_custom_model_is_checked_against_the_whole_contract(tmp_path: Path) -> N
     (tmp_path / "shop.py").write_text(MODEL_SOURCE)
     command = [
         "tests/model/assembled/contract",
-        "--tank-invariants",
+        "--tank-with",
         str(tmp_path / "shop.py"),
         "-k",
         "shop",
@@ -257,7 +257,7 @@ def test_program_yielding_a_non_request_is_reported_with_its_line(
     wavetank: Callable[..., Any], tmp_path: Path
 ) -> None:
     (tmp_path / "mine.py").write_text(NO_REQUEST)
-    done = wavetank("hunt", "--world", "kube", "--with", "mine.py", "--budget", "500")
+    done = wavetank("hunt", "--model", "kube", "--with", "mine.py", "--steps", "500")
     assert done.returncode == 2, done.stdout
     assert re.search(r"mine.py:4: yields 'hello', which is not a request; .*Create", done.stderr)
     assert done.stderr.count("\n") == 1
@@ -268,7 +268,7 @@ def test_contract_violation_is_one_message_with_file_and_line(
     wavetank: Callable[..., Any], tmp_path: Path, text: str, said: str
 ) -> None:
     (tmp_path / "mine.py").write_text(text)
-    done = wavetank("hunt", "--world", "raft", "--with", "mine.py", "--budget", "100")
+    done = wavetank("hunt", "--model", "raft", "--with", "mine.py", "--steps", "100")
     assert done.returncode == 2, done.stdout + done.stderr
     assert re.search(said, done.stderr), done.stderr
     assert done.stderr.count("\n") == 1, done.stderr
@@ -307,6 +307,6 @@ def test_invalid_request_is_bad_input_and_an_exception_is_a_finding(
     wavetank: Callable[..., Any], tmp_path: Path, body: str, code: int, said: str
 ) -> None:
     (tmp_path / "mine.py").write_text(CONTROLLER.format(body=body))
-    done = wavetank("hunt", "--world", "kube", "--with", "mine.py", "--budget", "3000")
+    done = wavetank("hunt", "--model", "kube", "--with", "mine.py", "--steps", "3000")
     assert done.returncode == code, done.stdout + done.stderr
     assert re.search(said, done.stderr if code == 2 else done.stdout), done.stdout + done.stderr

@@ -71,7 +71,7 @@ def test_malformed_invariant_is_reported_with_its_line(
 ) -> None:
     kind, head = what
     (tmp_path / "mine.py").write_text(INVARIANT.format(kind=kind, head=head, body=body))
-    done = wavetank("hunt", "--world", "raft", "--with", "mine.py", "--budget", "300")
+    done = wavetank("hunt", "--model", "raft", "--with", "mine.py", "--steps", "300")
     assert done.returncode == 2, done.stdout + done.stderr
     assert re.search(said, done.stderr), done.stderr
     assert done.stderr.count("\n") == 1, done.stderr
@@ -134,7 +134,7 @@ def test_rule_breaking_the_contract_is_reported_with_its_line(
     wavetank: Callable[..., Any], tmp_path: Path, rule: str, said: str
 ) -> None:
     (tmp_path / "mine.py").write_text(RULE.format(rule=rule))
-    done = wavetank("hunt", "--world", "raft", "--with", "mine.py", "--budget", "100")
+    done = wavetank("hunt", "--model", "raft", "--with", "mine.py", "--steps", "100")
     assert done.returncode == 2, done.stdout + done.stderr
     assert re.search(rf"^wavetank: mine.py:8: the rule for Sink: .*{said}", done.stderr), (
         done.stderr
@@ -148,11 +148,11 @@ def test_rule_that_is_never_enabled_is_reported_as_unused(
 ) -> None:
     """Its domain may fill later, or in other configurations: that is no mistake by itself."""
     (tmp_path / "mine.py").write_text(RULE.format(rule="Rule(Sink, stay, lambda w: ((),))"))
-    done = wavetank("hunt", "--world", "raft", "--with", "mine.py", "--budget", "100")
+    done = wavetank("hunt", "--model", "raft", "--with", "mine.py", "--steps", "100")
     assert done.returncode == 0, done.stdout + done.stderr
     assert re.search(r"never enabled .*: sink \(mine.py:8\)", done.stdout), done.stdout
     (tmp_path / "mine.py").write_text(RULE.format(rule="Rule(Sink, stay, both)"))
-    done = wavetank("hunt", "--world", "raft", "--with", "mine.py", "--budget", "500")
+    done = wavetank("hunt", "--model", "raft", "--with", "mine.py", "--steps", "500")
     assert "never enabled" not in done.stdout, done.stdout
 
 
@@ -204,7 +204,7 @@ def test_model_breaking_the_contract_is_reported_with_its_line(
     wavetank: Callable[..., Any], tmp_path: Path, change: str, said: str
 ) -> None:
     (tmp_path / "mine.py").write_text(SHOP.replace("{change}", change))
-    done = wavetank("hunt", "--world", "shop", "--with", "mine.py", "--budget", "100")
+    done = wavetank("hunt", "--model", "shop", "--with", "mine.py", "--steps", "100")
     assert done.returncode == 2, done.stdout + done.stderr
     assert re.search(rf"^wavetank: mine.py:\d+: .*{said}", done.stderr), done.stderr
     assert done.stderr.count("\n") == 1, done.stderr
@@ -263,7 +263,7 @@ def test_controller_breaking_the_contract_is_reported_with_its_line(
 ) -> None:
     text = CONTROLLERS.replace("{asked}", asked).replace("{name!r}", repr(name))
     (tmp_path / "mine.py").write_text(text.replace("{more}", more))
-    done = wavetank("hunt", "--world", "kube", "--with", "mine.py", "--budget", "500")
+    done = wavetank("hunt", "--model", "kube", "--with", "mine.py", "--steps", "500")
     assert done.returncode == 2, done.stdout + done.stderr
     assert re.search(said, done.stderr), done.stderr
     assert done.stderr.count("\n") == 1, done.stderr
@@ -297,7 +297,7 @@ def test_duplicate_name_in_one_file_is_reported(
     wavetank: Callable[..., Any], tmp_path: Path, first: str, said: str
 ) -> None:
     (tmp_path / "mine.py").write_text(TWICE.format(first=first, body="return ()"))
-    done = wavetank("hunt", "--world", "raft", "--with", "mine.py", "--budget", "100")
+    done = wavetank("hunt", "--model", "raft", "--with", "mine.py", "--steps", "100")
     assert done.returncode == 2, done.stdout + done.stderr
     assert re.search(said, done.stderr), done.stderr
 
@@ -307,13 +307,13 @@ def test_system_exit_on_import_is_an_error_not_a_verdict(
     wavetank: Callable[..., Any], tmp_path: Path, end: str
 ) -> None:
     (tmp_path / "mine.py").write_text(f"\n{end}\n")
-    done = wavetank("hunt", "--world", "raft", "--with", "mine.py", "--budget", "100")
+    done = wavetank("hunt", "--model", "raft", "--with", "mine.py", "--steps", "100")
     assert done.returncode == 2
     assert re.search(r"mine.py:2: cannot be imported: SystemExit", done.stderr), done.stderr
 
 
 def test_closed_stdout_gives_one_line_and_no_internal_error() -> None:
-    command = f"exec {sys.executable} -m wavetank worlds >&-"
+    command = f"exec {sys.executable} -m wavetank models >&-"
     done = subprocess.run(command, shell=True, capture_output=True, text=True, check=False)
     assert done.returncode == 70
     assert done.stderr == ("wavetank: cannot write the output: standard output is closed\n")

@@ -17,7 +17,7 @@ def hunt(wavetank, tmp_path):
     def run(text):
         (tmp_path / "mine.py").write_text(IMPORTS + text)
         options = ("--plain", "--with", "mine.py", "--invariant", "mine", "--no-save")
-        return wavetank("hunt", "--world", "kube", *options, "--budget", "400")
+        return wavetank("hunt", "--model", "kube", *options, "--steps", "400")
 
     return run
 

@@ -265,8 +265,8 @@ def test_controller_that_recreates_its_service_passes_the_hunt(
 """
     source = CONTROLLER.format(body=body).replace("owns=(", "depends_on=(Service, ")
     (tmp_path / "mine.py").write_text(as_singleton(source))
-    state = ("--world", str(ROOT / "examples/operator"), "--with", str(tmp_path / "mine.py"))
-    assert wavetank("hunt", *state, "--budget", "50", "--no-save").returncode == 0
+    state = ("--model", str(ROOT / "examples/operator"), "--with", str(tmp_path / "mine.py"))
+    assert wavetank("hunt", *state, "--steps", "50", "--no-save").returncode == 0
 
 
 def test_cluster_scoped_owner_holds_and_is_requeued(
@@ -281,15 +281,15 @@ def test_cluster_scoped_owner_holds_and_is_requeued(
 """
     source = as_singleton(CONTROLLER.format(body=body))
     (tmp_path / "mine.py").write_text(source)
-    state = ("--world", str(tmp_path), "--with", str(tmp_path / "mine.py"))
-    assert wavetank("hunt", *state, "--budget", "200", "--no-save").returncode == 0
+    state = ("--model", str(tmp_path), "--with", str(tmp_path / "mine.py"))
+    assert wavetank("hunt", *state, "--steps", "200", "--no-save").returncode == 0
 
 
 def test_controller_of_a_missing_kind_is_reported(
     wavetank: Callable[..., object], tmp_path: Path
 ) -> None:
     """Else it would have nothing to do, and everything would hold."""
-    done = wavetank("hunt", "--world", "kube", "--with", str(ROOT / "examples/own_controller.py"))
+    done = wavetank("hunt", "--model", "kube", "--with", str(ROOT / "examples/own_controller.py"))
     assert done.returncode == 2
     assert re.search(
         r"own_controller.py:\d+: website-controller reconciles Website.* has none", done.stderr

@@ -17,7 +17,7 @@ from wavetank.core.support.errors import BadInput
 from wavetank.core.support.script_words import WORDS, Notation, Word, words_of
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.programs.operators.script import read_script as read_operator_script
-from wavetank.programs.serve.faults import FaultOptions, parse_fault, validate_fault_names
+from wavetank.programs.serve.faults import FaultOptions, parse_fault
 from wavetank.search.generation.literal_clusters import parse_draft_and_edits
 from wavetank.search.generation.snapshots import snapshot_cases
 from wavetank.search.scenarios.seed_corpus import read_yaml_seeds
@@ -117,14 +117,13 @@ def parse_case(step: str, path: Path):
 def parse_fault_options(name: str, _: Path):
     parse = build_parser("hunt", "serve").parse_args
     hunt = ["hunt", "--operator", "operator.py"]
-    found = [excluded_faults(parse([*hunt, option, name])) for option in ("--faults", "--without")]
+    found = excluded_faults(parse([*hunt, "--faults", name]))
     if name in ("killed", "crash"):  # serve does not control the process of its client
         return found
     return (
         found,
         _random_fault_settings(parse(["serve", "--faults", name])),
         parse_fault(f"{name}@2:PUT */web"),
-        validate_fault_names([name]),
         FaultOptions(1, without=[name]).fate(),
     )
 

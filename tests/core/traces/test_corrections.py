@@ -92,7 +92,7 @@ FEWER_REPLICAS = SourceEdit(
 @pytest.fixture
 def replay_resize(wavetank, tmp_path):
     (path,) = EIGHTH.unpack(tmp_path, "machine_traces").glob("kube-small-*")
-    arguments = ("replay", path.name, "--json", "--with", "saved_machines.py")
+    arguments = ("replay", path.name, "--format=json", "--with", "saved_machines.py")
     return lambda: json.loads(wavetank(*arguments).stdout)
 
 

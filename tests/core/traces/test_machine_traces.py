@@ -144,7 +144,7 @@ def test_shrink_removes_the_needless_steps_of_a_machines_trace(tmp_path, wavetan
         call.update(start=call["start"] + 1, stop=call["stop"] + 1)
     path.unlink()
     (tmp_path / "long.json").write_text(json.dumps(fields | {"digests": []}))
-    done = wavetank("shrink", "long.json", "--with", "test_app.py", "--json")
+    done = wavetank("shrink", "long.json", "--with", "test_app.py", "--format=json")
     result = json.loads(done.stdout)
     assert (done.returncode, result["steps"]) == (1, 1) and result["steps_before"] > 1
     assert wavetank("replay", result["saved"], "--with", "test_app.py").returncode == 1
@@ -230,6 +230,6 @@ def test_the_objects_that_an_always_invariant_read_are_saved(tmp_path, wavetank)
 def test_an_unneeded_controller_does_not_change_a_replay(prefix, tmp_path, wavetank):
     shutil.copy(ROOT / "examples" / "own_controller.py", tmp_path)
     trace = str(shipped_traces(prefix)[0])
-    done = wavetank("replay", trace, "--json", "--with", "own_controller.py")
+    done = wavetank("replay", trace, "--format=json", "--with", "own_controller.py")
     result = json.loads(done.stdout)
     assert (done.returncode, result["outcome"], result["drifted"]) == (1, "same", None)

@@ -74,7 +74,10 @@ def test_lose_option_checks_node_loss(ask: Ask) -> None:
     cluster = [*nodes("aab"), web_workload(spec("2"), replicas=4)]
     assert_output(ask(cluster, "--lose", "1"), 0, "after losing any 1 node (3 cases")
     assert_output(ask(cluster, "--lose", "zone"), 1, f"after losing {ZONE}=a (2 nodes)")
-    assert json.loads(ask(cluster, "--lose", "2", "--json")[1])["without_nodes"] == ["n0", "n1"]
+    assert json.loads(ask(cluster, "--lose", "2", "--format=json")[1])["without_nodes"] == [
+        "n0",
+        "n1",
+    ]
 
 
 def test_a_zone_that_is_not_ready_still_counts_for_a_spread(ask: Ask) -> None:

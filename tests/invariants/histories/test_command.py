@@ -54,7 +54,7 @@ def test_linearizable_history_has_a_witness(
     stale: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     stale.write_text("".join(STALE.splitlines(keepends=True)[:6]))
-    assert main(["linearizable", str(stale), "--json"]) == 0
+    assert main(["linearizable", str(stale), "--format=json"]) == 0
     (data,) = json.loads(capsys.readouterr().out)
     assert [each["request"] for each in data["witness"]] == [
         ["write", "1"],

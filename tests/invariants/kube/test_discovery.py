@@ -65,7 +65,7 @@ def run_with_new_file(tmp_path: Path, file: str, *arguments: str) -> ProcessResu
 
 
 def listed_subcomponents(done: ProcessResult) -> dict[str, str]:
-    """Return the subcomponent of each invariant that ``invariants --json`` printed."""
+    """Return the subcomponent of each invariant that ``invariants --format=json`` printed."""
     assert done.returncode == 0, done.stderr
     return {row["invariant_name"]: row["subcomponent"] for row in json.loads(done.stdout)}
 
@@ -73,7 +73,7 @@ def listed_subcomponents(done: ProcessResult) -> dict[str, str]:
 @pytest.mark.parametrize("file", ["no_nodes.py", "capacity/no_nodes.py"])
 def test_a_hunt_checks_a_new_file(tmp_path: Path, file: str) -> None:
     done = run_with_new_file(
-        tmp_path, file, "hunt", "--world", "kube", "--plain", "--budget", "100", "--seed", "1"
+        tmp_path, file, "hunt", "--model", "kube", "--plain", "--steps", "100", "--seed", "1"
     )
     assert done.returncode == 1, done.stdout + done.stderr
     assert "the_cluster_has_no_nodes" in done.stdout
@@ -82,22 +82,24 @@ def test_a_hunt_checks_a_new_file(tmp_path: Path, file: str) -> None:
 
 def test_a_new_folder_is_a_component(tmp_path: Path) -> None:
     done = run_with_new_file(
-        tmp_path, "capacity/no_nodes.py", "invariants", "--component", "capacity", "--json"
+        tmp_path, "capacity/no_nodes.py", "invariants", "--component", "capacity", "--format=json"
     )
     assert listed_subcomponents(done) == {"the_cluster_has_no_nodes": "capacity"}
 
 
 @pytest.mark.parametrize("component", ["apps", "kube/apps"])
 def test_component_selects_one_folder(wavetank, component: str) -> None:
-    everything = listed_subcomponents(wavetank("invariants", "--json"))
-    selected = listed_subcomponents(wavetank("invariants", "--component", component, "--json"))
+    everything = listed_subcomponents(wavetank("invariants", "--format=json"))
+    selected = listed_subcomponents(
+        wavetank("invariants", "--component", component, "--format=json")
+    )
     assert "replicaset_converges_to_desired_replicas" in selected
     assert selected == {name: folder for name, folder in everything.items() if folder == "apps"}
 
 
 def test_component_kube_selects_all_its_folders(wavetank) -> None:
     selected = listed_subcomponents(
-        wavetank("invariants", "--component", "kube", "--world", "kube", "--json")
+        wavetank("invariants", "--component", "kube", "--model", "kube", "--format=json")
     )
     assert selected["pod_is_bound_at_most_once"] == "apiserver"
     assert "election_safety" not in selected

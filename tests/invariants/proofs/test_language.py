@@ -144,7 +144,7 @@ def test_assignments_take_effect_in_order_for_z3_and_for_the_interpreter():
 
 @pytest.mark.slow
 def test_the_command_prints_verdicts_and_returns_their_exit_codes(capsys):
-    assert main(["prove", "replicas", "--json"]) == 0
+    assert main(["prove", "replicas", "--format=json"]) == 0
     (entry,) = json.loads(capsys.readouterr().out)["proofs"]
     assert (entry["name"], entry["verdict"], entry["bugs"]) == ("replicas", "proved", ["B1"])
     assert main(["prove", "--defect", "F1"]) == 1
@@ -168,7 +168,7 @@ def test_invariant_details_show_which_part_is_proved(capsys):
     name = next(name for name, proof in PROVED_INVARIANTS.items() if proof == "evictions")
     assert main(["invariants", name]) == 0
     assert "abstract system `evictions` (no timeout" in " ".join(capsys.readouterr().out.split())
-    assert main(["invariants", name, "--json"]) == 0
+    assert main(["invariants", name, "--format=json"]) == 0
     (entry,) = json.loads(capsys.readouterr().out)
     assert entry["proof"] == "evictions"
     assert "no timeout" in entry["proved_part"]["limits"]

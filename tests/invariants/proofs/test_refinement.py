@@ -100,7 +100,7 @@ def test_a_raft_bug_is_named_by_the_guard_that_it_violates(module, function, wro
 @pytest.mark.slow
 def test_a_membership_change_is_counted_as_not_covered(capsys):
     command = ["hunt", "--variant", "membership", "--refine", "--steps", "500", "--no-save"]
-    assert main([*command, "--json"]) == 0
+    assert main([*command, "--format=json"]) == 0
     runs = json.loads(capsys.readouterr().out)["refinement"]["raft"]["runs"]
     assert runs["not_covered"]["a membership change"] > 0
 
@@ -123,7 +123,7 @@ def test_a_failure_is_shrunk_saved_and_replayed(tmp_path, capsys):
 
 @pytest.mark.slow
 def test_explore_checks_every_transition(capsys):
-    assert main(["explore", "members=1", "--refine", "--json"]) == 0
+    assert main(["explore", "members=1", "--refine", "--format=json"]) == 0
     assert json.loads(capsys.readouterr().out)["refinement"]["raft"]["steps"]["covered"] > 0
     assert main(["explore", "--defect", "R2", "--invariant", "refines_raft", "--no-save"]) == 1
 

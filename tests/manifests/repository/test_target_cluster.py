@@ -142,7 +142,13 @@ def test_the_configuration_file_states_the_cluster_since_version_4():
 @pytest.mark.slow
 def test_the_command_line_overrides_the_version_of_the_file_and_adds_apis(helm, capsys):
     write(PICKY | {".wavetank.yaml": "version: 4\nkube-version: 1.30\napi-versions: a.io/v1"})
-    flags = "--kube-version=1.37", "--api-versions=b.io/v1", "--quick", "--no-questions", "--json"
+    flags = (
+        "--kube-version=1.37",
+        "--api-versions=b.io/v1",
+        "--quick",
+        "--no-questions",
+        "--format=json",
+    )
     assert main(["check", "chart", "--no-save", *flags]) == 0
     assert json.loads(capsys.readouterr().out)["kube_version"] == "1.37"
 

@@ -63,6 +63,6 @@ def test_each_test_has_a_cluster_of_its_own(pytester: pytest.Pytester) -> None:
 def test_a_broken_invariant_fails_the_test_and_leaves_a_trace(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(rules=OWN)
     pytester.makepyfile(test_it=WRITES)
-    ran = run_pytest_in_fork(pytester.path, "--tank-invariants", "rules.py", "test_it.py")
+    ran = run_pytest_in_fork(pytester.path, "--tank-with", "rules.py", "test_it.py")
     ran.stdout.fnmatch_lines(["*nobody_writes_notes is violated: there is note*", "*saved: *.json"])
     assert ran.ret == 1

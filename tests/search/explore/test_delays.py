@@ -177,14 +177,14 @@ def test_the_fault_free_run_includes_the_user_operation(wavetank):
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
-        ("raft --delays 1", "needs the kube or network model, not raft"),
+        ("--model raft --delays 1", "needs the kube or network model, not raft"),
         ("--delays 1 --symmetry --depth 3", "cannot be combined with --depth, --symmetry"),
         ("--delays 1 --jobs 2 seconds=30", "cannot be combined with --jobs, seconds=30"),
         ("--delays 1 --without receive", "receive is neither"),
         ("--delays 1 --start-converged", "add a user operation"),
         ("--delays 1 --user-operations uncordon", "none of the allowed user operations applies"),
         ("--delays x", "expected a number from 0"),
-        ("kube --delay-seconds 60", "--delay-seconds needs --delays"),
+        ("--model kube --delay-seconds 60", "--delay-seconds needs --delays"),
     ],
 )
 def test_meaningless_options_are_rejected(wavetank, arguments, message):
@@ -195,4 +195,4 @@ def test_meaningless_options_are_rejected(wavetank, arguments, message):
 
 @pytest.mark.slow
 def test_an_unfinished_search_of_all_states_suggests_delays(wavetank):
-    assert "--delays 1" in wavetank("explore", "kube", "--depth", "1").stdout
+    assert "--delays 1" in wavetank("explore", "--model", "kube", "--depth", "1").stdout

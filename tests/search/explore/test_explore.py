@@ -152,6 +152,6 @@ EXPECTED_OUTPUT = {
 @pytest.mark.parametrize("line", EXPECTED_OUTPUT)
 def test_explore_output_and_exit_codes(wavetank: Callable[..., Any], line: str) -> None:
     code, said = EXPECTED_OUTPUT[line]
-    done = wavetank("explore", *line.split())
+    done = wavetank("explore", "--model", *line.split())
     assert done.returncode == code, done.stdout + done.stderr
     assert said in done.stdout + done.stderr

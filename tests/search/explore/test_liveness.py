@@ -114,7 +114,9 @@ def find_violation(doors: str, recovery: tuple[Action, ...], *invariants: Invari
 @pytest.mark.slow
 def test_a_livelock_is_saved_with_its_loop(wavetank: Callable[..., Any], tmp_path: Path) -> None:
     own = ("--with", str(ROOT / "examples/own_model.py"))
-    assert wavetank("explore", "polite", "--liveness", "candidates=2", *own).returncode == 1
+    assert (
+        wavetank("explore", "--model", "polite", "--liveness", "candidates=2", *own).returncode == 1
+    )
     (saved,) = tmp_path.rglob("polite-*.json")
     replayed = wavetank("replay", str(saved), *own).stdout
     assert "repeats: give way who=2" in replayed

@@ -157,7 +157,7 @@ def test_no_search_follows_a_guarantee_or_a_trace_that_does_not_reproduce():
 def test_the_command_reports_the_harm_beside_the_deviation(tmp_path, capsys, monkeypatch):
     set_step_limits(monkeypatch, random=2000)
     hunt = ["hunt", "--defect=R3", "--invariant=reference", "--steps=5000"]
-    assert main([*hunt, "--save", str(tmp_path), "--json"]) == 1
+    assert main([*hunt, "--save", str(tmp_path), "--format=json"]) == 1
     result = json.loads(capsys.readouterr().out)
     (deviation,), (path,) = result["counterexamples"], result["saved"]
     assert (deviation["level"], read_trace(Path(path)).invariant) == (
@@ -177,7 +177,7 @@ def test_the_command_reports_the_harm_beside_the_deviation(tmp_path, capsys, mon
 @pytest.mark.slow
 def test_a_hunt_for_one_named_invariant_checks_no_guarantee(capsys):
     name = shipped_trace("raft-R3").invariant
-    options = ["--invariant", name, "--steps=20000", "--no-save", "--json"]
+    options = ["--invariant", name, "--steps=20000", "--no-save", "--format=json"]
     assert main(["hunt", "--defect=R3", *options]) == 1
     assert json.loads(capsys.readouterr().out)["counterexamples"][0]["harm"] is None
 

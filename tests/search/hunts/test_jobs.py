@@ -30,8 +30,8 @@ def test_task_result_is_independent_of_the_worker(wavetank: Callable[..., Any], 
     (task,) = plan_task_round(ParallelHunt(HuntRequest.of(**WORDS), WORDS), 0, ())
     (found,) = run_task(task).traces
     done = wavetank(
-        *("hunt", "--defect", "R3", "--seed", "7", "--budget", "4000"),
-        *("--jobs", jobs, "--json", "--no-save"),
+        *("hunt", "--defect", "R3", "--seed", "7", "--steps", "4000"),
+        *("--jobs", jobs, "--format=json", "--no-save"),
     )
     assert done.returncode == 1, done.stderr
     (reported,) = json.loads(done.stdout)["counterexamples"]

@@ -14,7 +14,7 @@ from wavetank.search.hunts.detection_benchmark import (
 
 pytestmark = pytest.mark.slow
 
-QUICKLY = ("--seeds", "2", "--budget", "3000", "--no-shrink")
+QUICKLY = ("--seeds", "2", "--steps", "3000", "--no-shrink")
 
 TOO_STRICT = '''
 from wavetank.own import always
@@ -27,7 +27,7 @@ def nobody_stands(group):
 
 
 def test_a_defect_is_found_and_the_clean_model_holds_beside_it(wavetank) -> None:
-    done = wavetank("bench", "defects", "R3", *QUICKLY, "--clean", "--json")
+    done = wavetank("bench", "defects", "R3", *QUICKLY, "--clean", "--format=json")
     (row,) = json.loads(done.stdout)
     assert (done.returncode, row["found"], row["false_alarms"], row["clean"]) == (0, 2, {}, "held")
 
@@ -52,7 +52,9 @@ def test_trace_of_a_cached_hunt_is_saved(wavetank, tmp_path: Path) -> None:
 
 def test_clean_model_is_hunted_without_bit_flips(wavetank) -> None:
     """That breaks ordinary invariants, and rightly so."""
-    done = wavetank("bench", "defects", "M1", *QUICKLY[2:], "--seeds", "1", "--clean", "--json")
+    done = wavetank(
+        "bench", "defects", "M1", *QUICKLY[2:], "--seeds", "1", "--clean", "--format=json"
+    )
     (row,) = json.loads(done.stdout)
     assert (done.returncode, row["found"], row["clean"]) == (0, 1, "held")
 

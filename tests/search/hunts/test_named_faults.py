@@ -17,7 +17,6 @@ SHORT = "--plain", "--steps", "300", "--no-save"
         ("--model full --faults restore_etcd=1", "restore_etcd could never happen; restores are"),
         ("--model full --faults suspend_handler", "the full model does not allow it"),
         ("--model kube --faults stop_leader", "it needs KubeConfig(controller_replicas=2)"),
-        ("--model raft --faults crash --without crash", "crash could never happen"),
     ],
 )
 def test_a_hunt_of_impossible_faults_is_undecided(wavetank, arguments, reason):

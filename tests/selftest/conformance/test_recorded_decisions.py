@@ -35,7 +35,7 @@ def test_a_difference_is_shown_and_counted(
     assert f"some.jsonl:1: deployment {first['id']}" in out
     assert '-  "rs0": 77' in out
     assert "1 of 2 decisions agree, 1 differ, " in out.splitlines()[-1]
-    assert main(["conform", "controllers", str(tmp_path), "--json"]) == 1
+    assert main(["conform", "controllers", str(tmp_path), "--format=json"]) == 1
     data = json.loads(capsys.readouterr().out)
     assert data["by_recording"][0]["in_what"] == {"replicas": 1}
 

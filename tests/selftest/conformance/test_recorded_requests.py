@@ -77,7 +77,7 @@ def test_a_difference_is_shown_and_counted(
     out = capsys.readouterr().out
     assert '-   "phase": "Terminating"\n+   "phase": "Active"' in out
     assert "12 of 13 requests in 1 sequence agree, 1 differ, " in out.splitlines()[-1]
-    assert main(["conform", "apiserver", str(changed), "--json"]) == 1
+    assert main(["conform", "apiserver", str(changed), "--format=json"]) == 1
     data = json.loads(capsys.readouterr().out)
     assert (data["requests"], data["differ"]) == (13, 1)
     assert data["differences"][0]["verb"] == "create"

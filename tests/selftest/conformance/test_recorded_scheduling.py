@@ -66,7 +66,7 @@ def test_a_difference_names_the_plugin(tmp_path: Path, capsys: pytest.CaptureFix
     points["ImageLocality"] += 1
     path = tmp_path / "one.jsonl"
     path.write_text(json.dumps(case), encoding="utf-8")
-    assert main(["conform", "scheduler", str(path), "--json"]) == 1
+    assert main(["conform", "scheduler", str(path), "--format=json"]) == 1
     data = json.loads(capsys.readouterr().out)
     differing = [each["plugin"] for each in data["by_plugin"] if each["differ"]]
     assert differing == ["Score ImageLocality"]

@@ -58,7 +58,7 @@ STEP = {"request": {"method": "GET", "path": MAPS}, "response": {"code": 200, "b
 def test_recording_fills_the_scorecard(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     path = tmp_path / "requests.jsonl"
     path.write_text(json.dumps({"id": "one", "steps": [STEP, STEP]}), encoding="utf-8")
-    assert main(["conform", "apiserver", str(path), "--scorecard", "--json"]) == 0
+    assert main(["conform", "apiserver", str(path), "--scorecard", "--format=json"]) == 0
     card = json.loads(capsys.readouterr().out)
     assert (card["requests"], card["states"], card["covered"]) == (2, len(ALL_STORAGE_STATES), 5)
     assert {"verb": "list", "aspect": "items", "state": "none", "requests": 2} in card["by_state"]

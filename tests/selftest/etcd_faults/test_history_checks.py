@@ -134,7 +134,7 @@ def untimed_run(monkeypatch: pytest.MonkeyPatch) -> None:
 @pytest.mark.usefixtures("untimed_run")
 def test_a_real_cluster_keeps_its_promises(wavetank: Callable[..., Any], tmp_path: Path) -> None:
     # No kill: now and then that does make a member of 3.5.1 lose a write.
-    done = wavetank("live", "--faults", "isolate", "--json", "--save", str(tmp_path))
+    done = wavetank("live", "--faults", "isolate", "--format=json", "--save", str(tmp_path))
     if "no etcd" in done.stderr:
         pytest.skip(done.stderr)
     assert done.returncode == 0, done.stdout + done.stderr

@@ -82,6 +82,6 @@ def test_check_names_them(path, capsys, monkeypatch):
     output = " ".join(capsys.readouterr().out.split())
     assert "ignored fields: imagePullPolicy (web)" in output
     assert "to succeed at once, or after hook_takes: drain (web)" in output
-    main(["check", str(path), "--steps", "10", "--no-questions", "--json"])
+    main(["check", str(path), "--steps", "10", "--no-questions", "--format=json"])
     field = {"type": "field", "name": "imagePullPolicy", "object": "web"}
     assert field in json.loads(capsys.readouterr().out)["unmodelled"]

@@ -15,13 +15,11 @@ from wavetank.core.variants.restrictions import (
     Restrictions,
     cluster_config,
     fault_limits,
-    fault_named,
 )
 from wavetank.model.cluster.present_rules import with_present_rules
 from wavetank.model.interface import Model
 from wavetank.model.values import frozen
 from wavetank.search.explore.bounds import CLUSTER_MODELS, CLUSTER_SIZE_BOUND_NAMES, apply_settings
-from wavetank.search.hunts.fault_filter import disable_faults, fault_names
 
 
 @frozen
@@ -29,27 +27,11 @@ class ConfigConstraints:
     """What the user requires of every configuration in a hunt.
 
     - ``settings``: words such as ``members=5``.
-    - ``disabled``: faults that never happen.
     """
 
     model: Model[Any]
     settings: tuple[str, ...]
     restrictions: Restrictions
-    disabled: tuple[str, ...]
-
-    @classmethod
-    def of(
-        cls,
-        model: Model[Any],
-        config: Any,
-        settings: Sequence[str],
-        restrictions: Restrictions,
-        without: Sequence[str],
-    ) -> ConfigConstraints:
-        """Resolve the fault names in ``without``. Raises ``BadInput``."""
-        known = fault_names(config)
-        disabled = tuple(name if name in known else fault_named(model, name) for name in without)
-        return cls(model, tuple(settings), restrictions, disabled)
 
     @property
     def is_explicit(self) -> bool:
@@ -86,7 +68,7 @@ class ConfigConstraints:
         if self.settings:
             config = apply_settings(self.model, self.settings, config)
         config = with_control_plane_for(self.model, config, self.restrictions)
-        return disable_faults(self.restrictions.apply(self.model, config), self.disabled)
+        return self.restrictions.apply(self.model, config)
 
     def try_apply(self, config: Any) -> Any | None:
         """Return the configuration under these constraints, or None if it cannot meet them."""

@@ -123,7 +123,6 @@ class HuntRequest:
         defect: str | None = None,
         invariant: str | None = None,
         plain: bool = False,
-        without: Sequence[str] = (),
         samples: int = 1,
         driver: str = RANDOM_WALK_DRIVER,
         settings: Sequence[str] = (),
@@ -139,7 +138,6 @@ class HuntRequest:
 
         - ``model``: the name of a model, or a path of manifests.
         - ``plain``: use no variants. None are used with a defect or with manifests either.
-        - ``without``: faults to disable.
         - ``settings``: configuration such as ``members=5``.
         - ``restrictions``: limits on faults and user operations.
         - ``manifests``: paths of manifests that describe the cluster.
@@ -177,7 +175,7 @@ class HuntRequest:
             refinement_invariants(built_model)  # raises if no proof is tied to the model
         if variant is not None:
             config, plain = _variant_named(built_model, variant, manifests), True
-        constraints = ConfigConstraints.of(built_model, config, settings, restrictions, without)
+        constraints = ConfigConstraints(built_model, tuple(settings), restrictions)
         if manifests:
             constraints.reject_sizes()
         named_faults = constraints.named_faults(config)

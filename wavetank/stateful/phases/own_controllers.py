@@ -120,7 +120,7 @@ class ControllerSearch:
         self, model: Model[Any], whole: Any, claims: Collection[str], wanted: settings
     ) -> BaseException | None:
         """Search the small clusters of a ``whole`` configuration, and check these claims too."""
-        constraints = ConfigConstraints(model, (), UNRESTRICTED, ())
+        constraints = ConfigConstraints(model, (), UNRESTRICTED)
         small = small_configs(whole, constraints, has_claims=bool(claims))
         if not (configs := list(map(self._with_limits, small))):
             return None

@@ -68,7 +68,7 @@ def test_several_traces_end_with_a_summary_line(
 def test_json_output_describes_the_unexplained_event(
     good: str, bad: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    assert run(good, bad, "--json") == 1
+    assert run(good, bad, "--format=json") == 1
     explained, refused = json.loads(capsys.readouterr().out)
     assert explained["outcome"] == "explained"
     assert explained["unexplained"] is None
@@ -100,7 +100,7 @@ def test_unknown_events_are_rejected_or_counted(
     Path(good).write_text("\n".join((first, other, other, *rest)))
     with pytest.raises(BadInput, match=r":2: event.name: unknown value 'DiskFull'"):
         run(good)
-    assert run(good, "--pass-over-unknown") == 0
+    assert run(good, "--skip-unknown") == 0
     assert capsys.readouterr().err == "skipped unknown events: DiskFull 2\n"
 
 

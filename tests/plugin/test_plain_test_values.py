@@ -1,4 +1,4 @@
-"""Subclasses, copies and calls in the pytest files of 0.7.0 keep their results, or warn."""
+"""Deleted definitions, copied values and procedures in plain tests behave as users expect."""
 
 import pickle
 import time
@@ -9,22 +9,13 @@ import pytest
 from tests.stateful.test_complete_cluster import SERVICE, manifest, workload, write
 from wavetank import (
     Behaviour,
-    Condition,
-    ControlPlaneConfig,
-    KubeConfig,
-    NetworkConfig,
-    RaftConfig,
-    condition,
     evolve,
     key_of,
 )
 from wavetank.model.stated_fields import is_stated
-from wavetank.stateful import Kubectl, KubeMachine, procedure
+from wavetank.stateful import KubeMachine, procedure
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("error")]
-
-UNREADY = Condition("Ready", "False", last_transition_time=5, message="no pods")
-BY_TYPE = {"Ready": UNREADY, "Synced": Condition("Synced", "False")}
 
 
 @pytest.fixture
@@ -59,42 +50,6 @@ def test_a_definition_must_still_outlive_its_resources(with_widget, monkeypatch)
         with_widget.kubectl.delete("crd/widgets.example.com")
 
 
-@pytest.mark.parametrize(
-    "read",
-    [
-        lambda found: found and found.message,
-        lambda found: found.last_transition_time if found else None,
-        lambda found: condition([found], "Ready") and condition([found], "Ready").message,
-        lambda _, name="Ready": BY_TYPE.get(name) and BY_TYPE[name].status == "False",
-    ],
-)
-def test_a_lookup_or_a_variable_guards_any_field_of_a_condition(read):
-    with pytest.warns(FutureWarning, match="is not None"):
-        assert read(UNREADY)
-
-
-def test_a_guard_makes_no_other_condition_true():
-    with pytest.warns(FutureWarning, match="taken as false"):
-        assert not (BY_TYPE.get("Synced") and BY_TYPE.get("Ready") and BY_TYPE["Ready"].message)
-
-
-@pytest.mark.parametrize(
-    ("kind", "name"),
-    [
-        (Behaviour, "opens_after"),
-        (ControlPlaneConfig, "lease_duration"),
-        (KubeConfig, "apply_with"),
-        (NetworkConfig, "api_servers"),
-        (RaftConfig, "members"),
-    ],
-)
-def test_only_a_copy_through_a_dictionary_warns_of_its_defaults(kind, name):
-    assert evolve(kind()) == attrs.evolve(kind())
-    with pytest.warns(UserWarning, match=f"count as omitted .*{name}=") as caught:
-        assert kind(**attrs.asdict(kind(), recurse=False)) == kind()
-    assert [each.filename for each in caught] == [__file__]
-
-
 def test_a_dictionary_keeps_a_stated_default_without_a_warning():
     copy = Behaviour(**attrs.asdict(Behaviour(opens_after=0, stops_in=3), recurse=False))
     assert is_stated(copy, "opens_after")
@@ -108,25 +63,6 @@ def test_the_default_of_a_subclass_is_a_stated_value():
     assert is_stated(Slow(), "opens_after")
     assert not is_stated(Slow(), "stops_in")
     assert evolve(Slow(), opens_after=0).as_declaration().named_fields() == {"opens_after": 0}
-
-
-def test_subclasses_keep_the_names_that_were_free(tank_simulation, tmp_path):
-    class Pool:
-        def workers(self):
-            return self.state.nodes
-
-    class Machine(KubeMachine, Pool):
-        pass
-
-    class Checked(Kubectl):
-        def uncordon(self, node):
-            self.last_error = None if super().uncordon(node) else "unchanged"
-
-    cluster = tank_simulation(write(tmp_path, SERVICE), machine=Machine)
-    kubectl = Checked(cluster)
-    kubectl.uncordon(cluster.workers()[0])
-    assert kubectl.last_error == "unchanged"
-    assert cluster.kubectl.last_error is None
 
 
 def test_the_functions_of_time_keep_their_names_in_a_procedure(tank_simulation, tmp_path):
