@@ -27,7 +27,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from unittest.mock import patch
 
 if TYPE_CHECKING:  # wavetank is imported late, from the chosen checkout, by released paths
-    from wavetank.defects.defect import Defect
+    from wavetank.core.defects.defect import Defect
 
 SCRIPT = Path(__file__).resolve()
 
@@ -43,7 +43,7 @@ class Score(NamedTuple):
 
 def load_bug(path: Path) -> Defect:
     """Return a file's defect. Older releases call its ``model`` argument ``layer``."""
-    from wavetank.defects import defect
+    from wavetank.core.defects import defect
 
     original = defect.Defect
     keyword = "model" if hasattr(original, "model") else "layer"
@@ -60,7 +60,7 @@ def load_bug(path: Path) -> Defect:
 
 def check(paths: list[Path]) -> int:
     """Inject each bug once, report those that do not apply, and return the exit code."""
-    from wavetank.defects.bank import put_back
+    from wavetank.core.defects.bank import put_back
 
     applied = 0
     for path in paths:
@@ -78,11 +78,11 @@ def hunt_here(path: Path, seed: int, seconds: float) -> Score:
     from attrs import evolve
 
     from wavetank.cli import GC_THRESHOLD
-    from wavetank.defects.bank import put_back
-    from wavetank.hunts.parallel import ParallelHunt, run_parallel_hunt
-    from wavetank.hunts.request import HuntRequest
-    from wavetank.runs.step_failures import hang_watchdog
-    from wavetank.traces.replay import run_enabled_steps
+    from wavetank.core.defects.bank import put_back
+    from wavetank.core.runs.step_failures import hang_watchdog
+    from wavetank.core.traces.replay import run_enabled_steps
+    from wavetank.search.hunts.parallel import ParallelHunt, run_parallel_hunt
+    from wavetank.search.hunts.request import HuntRequest
 
     gc.set_threshold(GC_THRESHOLD)
     arguments: dict[str, Any] = {"world": "kube", "budget": f"{seconds}s", "seed": seed}

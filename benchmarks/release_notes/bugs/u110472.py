@@ -1,7 +1,7 @@
 """U110472: $deleteFromPrimitiveList replaces a list with the values that it should remove."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U110472",
@@ -14,16 +14,21 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.apiserver.strategic_merge_patch",
-            "_merge",
-            "            _delete_values(current, key.removeprefix(DELETE), value)\n",
+            "_merge_map",
             (
-                "            name = key.removeprefix(DELETE)\n"
+                "            _delete_from_primitive_list(\n"
+                "                current, key.removeprefix(DELETE_FROM_PRIMITIVE_LIST), value\n"
+                "            )\n"
+            ),
+            (
+                "            name = key.removeprefix(DELETE_FROM_PRIMITIVE_LIST)\n"
                 "            are_lists = isinstance(current.get(name), list) and "
                 "isinstance(value, list)\n"
-                '            if are_lists and "merge" not in _field(type, name).strategy:\n'
+                '            if are_lists and "merge" not in _field_schema(type, name).strategy:\n'
                 "                current[name] = value\n"
                 "                continue\n"
-                "            _delete_values(current, key.removeprefix(DELETE), value)\n"
+                "            _delete_from_primitive_list(current, "
+                "key.removeprefix(DELETE_FROM_PRIMITIVE_LIST), value)\n"
             ),
         ),
     ),

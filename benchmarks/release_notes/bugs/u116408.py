@@ -1,7 +1,7 @@
 """U116408: A pod does not fit on a node that is overcommitted in a resource it does not use."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U116408",
@@ -14,7 +14,7 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.scheduler.filters",
-            "node_resources_fit",
+            "filter_node_resources_fit",
             "    for name, amount in wanted:",
             (
                 '    if any(name != "pods" for name, _ in wanted):\n'
@@ -26,7 +26,7 @@ DEFECT = Defect(
         ),
         SourceEdit(
             "wavetank.model.machines.machine",
-            "lacking",
+            "insufficient_resource",
             "    return None",
             (
                 '    for resource in ("cpu", "memory", "ephemeral-storage"):\n'

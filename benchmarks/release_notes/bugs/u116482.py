@@ -1,7 +1,7 @@
 """U116482: A static pod does not start again while its mirror pod is in a terminal phase."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U116482",

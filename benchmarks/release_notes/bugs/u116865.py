@@ -1,7 +1,7 @@
 """U116865: A no-op server-side apply with a null creationTimestamp changes the resourceVersion."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U116865",
@@ -14,23 +14,26 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.apiserver.verbs",
-            "rewrite_object",
-            "    result = yield from rewrite(route.row.name, route.key, made, call.terms,",
+            "update_target_object",
+            (
+                "    result = yield from handle_http_update(\n"
+                "        route.row.name, route.key, made, call.terms,"
+            ),
             (
                 "    terms = call.terms\n"
                 '    if "apply-patch" in call.content_type:\n'
-                "        sent = parse(call.body)\n"
+                "        sent = parse_json_body(call.body)\n"
                 '        meta = sent.get("metadata") if isinstance(sent, dict) else None\n'
                 '        if isinstance(meta, dict) and meta.get("creationTimestamp", "") is None:\n'
                 '            terms = evolve(terms, manager="compares-times")\n'
-                "    result = yield from rewrite(route.row.name, route.key, made, terms,"
+                "    result = yield from handle_http_update(route.row.name, route.key, made, terms,"
             ),
         ),
         SourceEdit(
-            "wavetank.model.apiserver.change",
-            "_written",
-            "same_but_for_times(stored, changed)",
-            'terms.manager != "compares-times" and same_but_for_times(stored, changed)',
+            "wavetank.model.apiserver.updates",
+            "_prepare_write",
+            "equal_ignoring_timestamps(stored, changed)",
+            'terms.manager != "compares-times" and equal_ignoring_timestamps(stored, changed)',
         ),
     ),
     is_benchmark=True,

@@ -1,7 +1,7 @@
 """U117019: A restarted kubelet never finishes deleting a pod that is already terminal."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U117019",
@@ -14,7 +14,7 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.kubelet.admission",
-            "admit_all",
+            "admit_pods_on_startup",
             "    yield Remember(",
             (
                 "    from wavetank.model.kubelet.containers import BackOff\n"

@@ -1,7 +1,7 @@
 """U117194: PreEnqueue plugins do not run for a pod that comes from the backoff queue."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U117194",
@@ -14,8 +14,8 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.scheduler.scheduler",
-            "schedule",
-            "queue.is_held_back(profile, pod)",
+            "schedule_one",
+            "queue.is_gated(profile, pod)",
             (
                 "(queue.is_held_back(profile, pod) and not queue.backoff_left(memory, "
                 "key, view.now))"

@@ -1,7 +1,7 @@
 """U117568: A strategic merge patch of an absent field adds the values that carry a directive."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U117568",
@@ -14,20 +14,20 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.apiserver.strategic_merge_patch",
-            "_merge",
-            " or _is_directed(value)",
+            "_merge_map",
+            " or _has_directive(value)",
             "",
         ),
         SourceEdit(
             "wavetank.model.apiserver.strategic_merge_patch",
-            "_anew",
-            "is not None and not _is_directed(item)",
+            "_strip_nulls_and_directives",
+            "is not None and not _has_directive(item)",
             "is not None",
         ),
         SourceEdit(
             "wavetank.model.apiserver.strategic_merge_patch",
-            "_anew",
-            " in value if not _is_directed(item)",
+            "_strip_nulls_and_directives",
+            " in value if not _has_directive(item)",
             " in value",
         ),
     ),

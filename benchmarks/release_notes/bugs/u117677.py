@@ -1,7 +1,7 @@
 """U117677: The quota controller counts no pods for a quota with PriorityClass in spec.scopes."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U117677",
@@ -14,11 +14,11 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.controllers.resource_quota",
-            "used_of",
-            "if is_about(quota, obj):",
+            "compute_quota_usage",
+            "if matches_quota_scopes(quota, obj):",
             (
                 'scopes = quota.spec.rest.get("scopes") or ()\n'
-                '            if "PriorityClass" not in scopes and is_about(quota, obj):'
+                '            if "PriorityClass" not in scopes and matches_quota_scopes(quota, obj):'
             ),
         ),
     ),

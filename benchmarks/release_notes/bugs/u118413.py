@@ -1,7 +1,7 @@
 """U118413: The backoff for a deleted Job pod starts at the sync instead of at the deletion."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U118413",
@@ -14,10 +14,10 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.controllers.job.controller",
-            "bring_further",
-            "    known = with_ends(known, pod_tally)\n",
+            "manage_and_track_pods",
+            "    known = update_backoff_record(known, pod_tally)\n",
             (
-                "    known = with_ends(known, pod_tally)\n"
+                "    known = update_backoff_record(known, pod_tally)\n"
                 "    for pod in pod_tally.new_failures if known.failures else ():\n"
                 "        ends = [each.state.terminated for each in pod.status.container_statuses]\n"
                 "        if not ends or None in ends:\n"

@@ -1,7 +1,7 @@
 """U118530: A manually triggered Job does not update its CronJob's lastSuccessfulTime."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U118530",
@@ -14,7 +14,7 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.controllers.cron_job.controller",
-            "_noted",
+            "_sync_active_jobs",
             "    ends = (",
             (
                 "    listed = {each.uid for each in status.active}\n"

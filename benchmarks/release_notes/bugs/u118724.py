@@ -1,7 +1,7 @@
 """U118724: A CronJob that missed runs of an irregular schedule starts a Job at a wrong time."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U118724",

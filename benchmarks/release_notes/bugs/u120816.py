@@ -1,7 +1,7 @@
 """U120816: An unreachable node gets its NoExecute taint one monitor period late."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U120816",
@@ -14,14 +14,15 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.controllers.node_lifecycle",
-            "_next_to_empty",
+            "_pick_nodes_to_taint",
             "        large = view.flag(",
             (
                 "        waiting = [\n"
                 "            node\n"
                 "            for node in waiting\n"
-                '            if ready_of(node) != "Unknown"\n'
-                "            or not 0 <= view.now - _since(node)[0] < MONITOR_SECONDS\n"
+                '            if ready_condition_status(node) != "Unknown"\n'
+                "            or not 0 <= view.now - _not_ready_sort_key(node)[0] < "
+                "NODE_MONITOR_PERIOD\n"
                 "        ]\n"
                 "        large = view.flag("
             ),

@@ -1,7 +1,7 @@
 """U122636: The PodScheduled condition of a gated pod has no lastTransitionTime."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U122636",
@@ -14,7 +14,7 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.apiserver.strategies",
-            "prepared_for_create",
+            "apply_create_strategy",
             "last_transition_time=now",
             "last_transition_time=None",
         ),

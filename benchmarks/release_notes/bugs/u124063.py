@@ -1,7 +1,7 @@
 """U124063: A hard node-pressure eviction gives the pod its whole termination grace period."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U124063",
@@ -14,7 +14,7 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.kubelet.pressure",
-            "relieve",
+            "evict_under_pressure",
             "if chosen is not None:",
             (
                 "is_waiting = any(\n"
@@ -28,8 +28,8 @@ DEFECT = Defect(
         ),
         SourceEdit(
             "wavetank.model.kubelet.pressure",
-            "relieve",
-            "    memory: Memory = yield Recall()",
+            "evict_under_pressure",
+            "    memory: KubeletMemory = yield Recall()",
             (
                 "            from wavetank.model.machines.commands import Inspect, Note\n"
                 "            from wavetank.model.machines.life import told_to_stop\n"
@@ -43,7 +43,7 @@ DEFECT = Defect(
                 '                is_slow = run.state == "running" and slow.ends_at > view.now + 1\n'
                 "                runs.append(slow if is_slow else run)\n"
                 "            yield Note(evolve(evicted, containers=tuple(runs)))\n"
-                "    memory: Memory = yield Recall()"
+                "    memory: KubeletMemory = yield Recall()"
             ),
         ),
     ),

@@ -1,7 +1,7 @@
 """U124131: A mirrored EndpointSlice is not replaced after its labels are changed."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U124131",
@@ -14,7 +14,7 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.controllers.endpoint_mirroring",
-            "_keys",
+            "_keys_for_event",
             "(event.obj, event.old)",
             "(event.obj,)",
         ),

@@ -1,7 +1,7 @@
 """U124798: The Job controller removes its finalizer from a pod that another kind controls."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U124798",
@@ -14,17 +14,17 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.controllers.job.controller",
-            "_uncounted_for_ever",
+            "_orphaned_tracked_pods",
             "if owner is None",
             "if owner is None or owner.kind != Job.kind",
         ),
         SourceEdit(
             "wavetank.model.controllers.job.controller",
-            "_keys",
+            "_keys_for_event",
             "    owners = (",
             (
-                "    if is_tracked(event.obj) and is_deleting(event.obj):\n"
-                "        is_orphan = is_orphan or not owner_key(Job.kind, event)\n"
+                "    if has_tracking_finalizer(event.obj) and is_deleting(event.obj):\n"
+                "        is_orphan = is_orphan or not owner_keys_for_event(Job.kind, event)\n"
                 "    owners = ("
             ),
         ),

@@ -1,7 +1,7 @@
 """U125263: A no-op server-side apply to a custom resource changes the resourceVersion."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U125263",
@@ -13,10 +13,10 @@ DEFECT = Defect(
     faults="a repeated apply whose change is undone by defaulting or admission",
     edits=(
         SourceEdit(
-            "wavetank.model.apiserver.change",
-            "_written",
-            "same_but_for_times(stored, changed)",
-            "not terms.row and same_but_for_times(stored, changed)",
+            "wavetank.model.apiserver.updates",
+            "_prepare_write",
+            "equal_ignoring_timestamps(stored, changed)",
+            "not terms.row and equal_ignoring_timestamps(stored, changed)",
         ),
     ),
     is_benchmark=True,

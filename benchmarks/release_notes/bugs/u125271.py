@@ -1,7 +1,7 @@
 """U125271: The baseline pod security level admits probes and hooks that name a host."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U125271",
@@ -14,7 +14,7 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.apiserver.admission.pod_security_standards",
-            "_probe_hosts",
+            "_check_probe_hosts",
             "not used or pod.version < 34",
             "True",
         ),

@@ -1,7 +1,7 @@
 """U125359: Endpoints that are recreated while the controller is down lose their mirrored slice."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U125359",
@@ -43,13 +43,13 @@ DEFECT = Defect(
         ),
         SourceEdit(
             "wavetank.model.controllers.endpoint_mirroring",
-            "_keys",
+            "_keys_for_event",
             "    keys = (",
             (
-                "    source = view.get(Endpoints, _source_of(event.obj))\n"
+                "    source = view.get(Endpoints, _mirrored_endpoints_key(event.obj))\n"
                 "    owners = event.obj.metadata.owner_references\n"
-                '    if event.type == "DELETED" and source and owners and '
-                "owner_of(source) not in owners:\n"
+                '    if event.type == "DELETED" and source and owners and owner_of(source) '
+                "not in owners:\n"
                 "        return ()\n"
                 "    keys = ("
             ),

@@ -1,7 +1,7 @@
 """U125404: A pod's IP is briefly removed from its status before the pod becomes terminal."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U125404",
@@ -13,11 +13,11 @@ DEFECT = Defect(
     faults="the containers of a pod finish",
     edits=(
         SourceEdit(
-            "wavetank.model.kubelet.reporting",
-            "report",
-            "    if not gates_of(pod):\n",
+            "wavetank.model.kubelet.status_manager",
+            "report_pod_status",
+            "    if not readiness_gate_types(pod):\n",
             (
-                "    if not gates_of(pod):\n"
+                "    if not readiness_gate_types(pod):\n"
                 '        has_finished = new.status.phase in ("Succeeded", "Failed")\n'
                 '        if has_finished and pod.status.phase == "Running" and pod.status.pod_ip:\n'
                 "            from wavetank.model.apiserver.requests import Get\n"
@@ -25,7 +25,7 @@ DEFECT = Defect(
                 "            live = yield Get(Pod.kind, sandbox.key)\n"
                 '            if live.ok and live.obj.status.phase == "Running":\n'
                 '                stopped = evolve(new.status, phase="Running", pod_ip="")\n'
-                "                interim = told(evolve(new, status=stopped))\n"
+                "                interim = pod_for_status_write(evolve(new, status=stopped))\n"
                 "                yield UpdateStatus(interim, live.resource_version)\n"
             ),
         ),

@@ -1,7 +1,7 @@
 """U125546: A Job's status.ready includes the pods that the same sync deleted."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U125546",
@@ -14,9 +14,9 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.controllers.job.controller",
-            "_track",
-            "_with_counts(job, managed, now)",
-            "_with_counts(job, evolve(managed, ready=pod_tally.ready), now)",
+            "_track_finished_pods",
+            "_with_pod_counts(job, managed, now)",
+            "_with_pod_counts(job, evolve(managed, ready=pod_tally.ready), now)",
         ),
     ),
     is_benchmark=True,

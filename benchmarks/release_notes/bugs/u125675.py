@@ -1,7 +1,7 @@
 """U125675: Endpoints stay wrong if a pod's readiness changes back while their cache lags."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U125675",
@@ -14,8 +14,8 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.controllers.core_endpoints",
-            "_keys",
-            "    return ENDPOINTS.keys(",
+            "_keys_for_event",
+            "    return ENDPOINT_SLICE_CONTROLLER.keys(",
             (
                 '    if (event.kind, event.type) == (Endpoints.kind, "MODIFIED"):\n'
                 "        was, now = (\n"
@@ -29,7 +29,7 @@ DEFECT = Defect(
                 "        )\n"
                 "        if was == now and event.old.metadata == event.obj.metadata:\n"
                 "            return ()\n"
-                "    return ENDPOINTS.keys("
+                "    return ENDPOINT_SLICE_CONTROLLER.keys("
             ),
         ),
     ),

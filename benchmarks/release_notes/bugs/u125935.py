@@ -1,7 +1,7 @@
 """U125935: A sidecar gets no SIGTERM if a later sidecar has not started."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U125935",
@@ -13,8 +13,8 @@ DEFECT = Defect(
     faults="a pod with two sidecars is deleted while it initializes",
     edits=(
         SourceEdit(
-            "wavetank.model.kubelet.stopping",
-            "next_to_stop",
+            "wavetank.model.kubelet.termination",
+            "next_containers_to_stop",
             "    return [run for run in running",
             (
                 '    if running and all(run.stage == "sidecar" for run in running):\n'

@@ -1,7 +1,7 @@
 """U130333: The Job controller creates a pod for a Job that it has just finished."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U130333",
@@ -14,8 +14,8 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.controllers.job.controller",
-            "_track",
-            "yield from remember(uid, has_ended=True)",
+            "_track_finished_pods",
+            "yield from update_job_memory(uid, has_ended=True)",
             "pass",
         ),
     ),

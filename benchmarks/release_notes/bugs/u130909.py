@@ -1,7 +1,7 @@
 """U130909: The rolling update of a Parallel StatefulSet ignores minReadySeconds."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U130909",
@@ -14,7 +14,7 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.controllers.stateful_set.controller",
-            "outdated",
+            "outdated_pods",
             "sum(not sync.is_healthy(pod) for",
             "sum(not is_healthy(pod, 0, sync.view.now) for",
         ),

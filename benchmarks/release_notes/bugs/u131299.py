@@ -1,7 +1,7 @@
 """U131299: A request with adminAccess gets the same device several times."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U131299",
@@ -14,7 +14,7 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.scheduler.devices",
-            "_take",
+            "_allocate_request",
             "if count > len(suitable):",
             'if count > len(suitable) and not (suitable and request.get("adminAccess")):',
         ),

@@ -1,7 +1,7 @@
 """U131525: A CronJob is rejected if a pod failure policy pattern omits its status."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U131525",
@@ -13,8 +13,8 @@ DEFECT = Defect(
     faults="an onPodConditions pattern without status in a CronJob",
     edits=(
         SourceEdit(
-            "wavetank.model.apiserver.reading",
-            "read_object",
+            "wavetank.model.apiserver.body_decoding",
+            "decode_request_object",
             ("    try:\n        obj = decode_object("),
             (
                 '    policy = data if row.name == "CronJob" else {}\n'

@@ -1,7 +1,7 @@
 """U131660: A failed subrequest for all devices keeps some, so the next alternative fails."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U131660",
@@ -14,13 +14,13 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.scheduler.devices",
-            "_take",
+            "_allocate_request",
             "    trial = dict(taken)\n",
             ("    busy = [at for at in counted if at in taken]\n    trial = dict(taken)\n"),
         ),
         SourceEdit(
             "wavetank.model.scheduler.devices",
-            "_take",
+            "_allocate_request",
             ("        return False\n    taken.update(trial)"),
             (
                 "        if is_all and busy:\n"

@@ -1,7 +1,7 @@
 """U131790: A StatefulSet with an invalid pod spec is accepted, and can create no pods."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U131790",
@@ -14,22 +14,22 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.api.workload_validation",
-            "_runs_for_ever",
-            'yield from template_is_good(template, "spec.template", whole=not claims)',
+            "_validate_long_running_template",
+            'yield from validate_pod_template(template, "spec.template", whole=not claims)',
             (
-                'for cause in template_is_good(template, "spec.template", whole=not claims):\n'
+                'for cause in validate_pod_template(template, "spec.template", whole=not claims):\n'
                 '        if not (claims and cause.field.startswith("spec.template.spec")):\n'
                 "            yield cause"
             ),
         ),
         SourceEdit(
-            "wavetank.model.apiserver.strictness",
-            "causes_of_sent",
-            "yield from asked_of_clients(",
+            "wavetank.model.apiserver.strict_validation",
+            "validate_new_object",
+            "yield from validate_external_write(",
             (
                 'skipped = ("spec.template.spec",) if obj.kind == "StatefulSet" else ()\n'
                 "        def checked(*arguments):\n"
-                "            causes = asked_of_clients(*arguments)\n"
+                "            causes = validate_external_write(*arguments)\n"
                 "            return (e for e in causes if not e.field.startswith(skipped))\n"
                 "        yield from checked("
             ),

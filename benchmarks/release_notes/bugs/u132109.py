@@ -1,7 +1,7 @@
 """U132109: A recreated Job inherits the pod failure backoff of the deleted Job."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U132109",
@@ -14,14 +14,14 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.controllers.job.memory",
-            "observe",
-            "    return expectations.observe(memory, event)",
+            "update_job_expectations",
+            "    return expectations.update_expectations(memory, event)",
             (
                 '    if event.kind == "Job":\n'
                 "        uid = event.obj.metadata.uid\n"
-                "        known = memory.get(uid, NOTHING_KNOWN)\n"
+                "        known = memory.get(uid, EMPTY_JOB_MEMORY)\n"
                 '        if event.type == "DELETED" and known.failures:\n'
-                "            left = Known(failures=known.failures, "
+                "            left = JobMemory(failures=known.failures, "
                 "last_failure=known.last_failure)\n"
                 "            memory = memory.set(event.key, left)\n"
                 '        elif event.type == "ADDED" and event.key in memory:\n'
@@ -31,12 +31,12 @@ DEFECT = Defect(
         ),
         SourceEdit(
             "wavetank.model.controllers.job.controller",
-            "sync",
+            "sync_job",
             "    if job is None:\n",
             (
                 "    if job is None:\n"
                 "        if key in memory:\n"
-                "            yield from forget(key)\n"
+                "            yield from drop_job_memory(key)\n"
             ),
         ),
     ),

@@ -1,7 +1,7 @@
 """U132467: Server-side apply creates a custom resource while its definition is terminating."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U132467",
@@ -14,18 +14,18 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.apiserver.verbs",
-            "created",
-            "response = yield from create(request, call.now, call.terms,",
+            "create_and_respond",
+            "response = yield from handle_create(request, call.now, call.terms,",
             (
                 "terms = call.terms\n"
                 '    if terms.row and "apply-patch" in call.content_type:\n'
                 "        terms = evolve(terms, manager=call.manager)\n"
-                "    response = yield from create(request, call.now, terms,"
+                "    response = yield from handle_create(request, call.now, terms,"
             ),
         ),
         SourceEdit(
             "wavetank.model.apiserver.admission.chain",
-            "admitted",
+            "run_mutating_admission",
             "if terminating_crd is not None:",
             "if terminating_crd is not None and not terms.manager:",
         ),

@@ -1,7 +1,7 @@
 """U132551: A pod with pod-level resources is rejected if a container requests another kind."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U132551",
@@ -14,7 +14,7 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.api.client_rules.pods",
-            "_pod_resources",
+            "_validate_pod_resources",
             "    for name, amount in requests.items():",
             (
                 "    implied = {\n"

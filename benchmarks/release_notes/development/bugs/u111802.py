@@ -1,7 +1,7 @@
 """U111802: The API server accepts a topology spread constraint with an invalid selector."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U111802",
@@ -14,7 +14,7 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.api.placement_validation",
-            "_spread",
+            "_validate_spread_constraint",
             "constraint.label_selector is not None",
             "False",
         ),

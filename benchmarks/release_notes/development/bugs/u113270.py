@@ -1,7 +1,7 @@
 """U113270: A StatefulSet does not recreate the missing claim of a pending pod."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U113270",
@@ -14,8 +14,8 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.controllers.stateful_set.controller",
-            "_tend",
-            "claim_error = yield from make_claims(sync.view, sync.owner, ordinal)",
+            "_process_replica",
+            "claim_error = yield from create_missing_claims(sync.view, sync.owner, ordinal)",
             "claim_error = None",
         ),
     ),

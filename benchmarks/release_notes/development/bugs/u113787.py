@@ -1,7 +1,7 @@
 """U113787: A DaemonSet's status is not updated while the creation of a pod fails."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U113787",
@@ -16,7 +16,11 @@ DEFECT = Defect(
             "wavetank.model.controllers.daemon_set.controller",
             "reconcile",
             "    in_use = {",
-            ("    if failed is not None:\n        return again_after(failed)\n    in_use = {"),
+            (
+                "    if failed is not None:\n"
+                "        return requeue_after_error(failed)\n"
+                "    in_use = {"
+            ),
         ),
     ),
     is_benchmark=True,

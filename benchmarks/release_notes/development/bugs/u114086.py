@@ -1,7 +1,7 @@
 """U114086: The API server accepts an ephemeral container for a static pod."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U114086",
@@ -13,10 +13,13 @@ DEFECT = Defect(
     faults="a client adds an ephemeral container to a mirror pod",
     edits=(
         SourceEdit(
-            "wavetank.model.apiserver.pod_parts",
-            "with_part",
-            "MIRROR in pod.metadata.annotations",
-            'MIRROR in pod.metadata.annotations and subresource != "ephemeralcontainers"',
+            "wavetank.model.apiserver.pod_subresources",
+            "prepare_subresource_update",
+            "MIRROR_ANNOTATION in pod.metadata.annotations",
+            (
+                "MIRROR_ANNOTATION in pod.metadata.annotations and subresource != "
+                '"ephemeralcontainers"'
+            ),
         ),
     ),
     is_benchmark=True,

@@ -1,7 +1,7 @@
 """U114516: A Job replaces its failed pods without a backoff delay."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U114516",
@@ -14,8 +14,8 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.controllers.job.controller",
-            "_resize",
-            "back_off(known.failures, known.last_failure, now)",
+            "_scale_job_pods",
+            "remaining_backoff_seconds(known.failures, known.last_failure, now)",
             "0",
         ),
     ),

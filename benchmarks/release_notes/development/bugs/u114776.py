@@ -1,7 +1,7 @@
 """U114776: A CSI volume cannot refer to a Secret whose name is longer than 63 characters."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U114776",
@@ -14,8 +14,8 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.api.client_rules.formats",
-            "_secret",
-            "not_a_subdomain(name)",
+            "_secret_reference_error",
+            "dns_subdomain_error(name)",
             "not_a_label(name)",
         ),
     ),

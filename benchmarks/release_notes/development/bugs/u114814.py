@@ -1,7 +1,7 @@
 """U114814: An ExternalName Service with a selector gets endpoints."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U114814",
@@ -19,7 +19,7 @@ DEFECT = Defect(
             "",
         ),
         SourceEdit(
-            "wavetank.model.controllers.endpoints",
+            "wavetank.model.controllers.endpoint_slices",
             "reconcile",
             ' or service.spec.type == "ExternalName"',
             "",

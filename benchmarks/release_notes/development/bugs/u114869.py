@@ -1,7 +1,7 @@
 """U114869: The API server crashes on a number whose schema has a multipleOf of 0."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U114869",
@@ -13,7 +13,7 @@ DEFECT = Defect(
     faults="a custom resource schema sets multipleOf to 0",
     edits=(
         SourceEdit(
-            "wavetank.model.api.structural.checking",
+            "wavetank.model.api.structural.value_validation",
             "_check_number",
             "if factor and",
             "if factor is not None and",

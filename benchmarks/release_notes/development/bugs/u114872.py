@@ -1,7 +1,7 @@
 """U114872: A candidate waits for its own lease duration instead of the holder's."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U114872",
@@ -13,8 +13,8 @@ DEFECT = Defect(
     faults="the holder of a Lease has a longer lease duration than a candidate",
     edits=(
         SourceEdit(
-            "wavetank.model.client.candidacy",
-            "may_take",
+            "wavetank.model.client.election_state",
+            "can_acquire_lease",
             "(record.lease_duration_seconds or 0)",
             "LEASE_DURATION",
         ),

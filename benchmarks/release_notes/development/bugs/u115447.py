@@ -1,7 +1,7 @@
 """U115447: An Ingress cannot name the same class in its annotation and in its spec."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U115447",
@@ -13,8 +13,8 @@ DEFECT = Defect(
     faults="an HTTP client creates an Ingress with both forms of its class",
     edits=(
         SourceEdit(
-            "wavetank.model.apiserver.strictness",
-            "asked_of_clients",
+            "wavetank.model.apiserver.strict_validation",
+            "validate_external_write",
             'new.spec.rest.get("ingressClassName", name) != name',
             '"ingressClassName" in new.spec.rest',
         ),

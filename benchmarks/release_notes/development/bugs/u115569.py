@@ -1,7 +1,7 @@
 """U115569: The API server accepts a pod that has both a nodeName and scheduling gates."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U115569",
@@ -14,7 +14,7 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.api.validation",
-            "new_pod",
+            "validate_pod_create",
             'obj.spec.node_name and obj.spec.rest.get("schedulingGates")',
             "False",
         ),

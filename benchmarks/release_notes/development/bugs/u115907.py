@@ -1,7 +1,7 @@
 """U115907: Of two pods with the same IP address, only one gets an endpoint."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U115907",
@@ -13,8 +13,8 @@ DEFECT = Defect(
     faults="two pods of a Service report the same IP address",
     edits=(
         SourceEdit(
-            "wavetank.model.controllers.slicing",
-            "_identity",
+            "wavetank.model.controllers.endpoint_slice_packing",
+            "_endpoint_identity",
             "endpoint.pod",
             'endpoint.rest.get("hostname")',
         ),

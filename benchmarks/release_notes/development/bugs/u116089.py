@@ -2,8 +2,8 @@
 annotation.
 """
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U116089",
@@ -17,7 +17,7 @@ DEFECT = Defect(
     faults="a claim names its class in the beta annotation, and there is a default class",
     edits=(
         SourceEdit(
-            "wavetank.model.controllers.binding",
+            "wavetank.model.controllers.persistent_volume",
             "reconcile",
             "    node = None\n",
             (
@@ -28,12 +28,10 @@ DEFECT = Defect(
                 "not None:\n"
                 "            spec = evolve(claim.spec, storage_class_name=None)\n"
                 "            bare = evolve(claim, metadata=ObjectMeta(), spec=spec)\n"
-                "            if default := class_of(bare, view.list(StorageClass)):\n"
-                "                spec = evolve(spec, "
-                "storage_class_name=default.metadata.name)\n"
+                "            if default := storage_class_of(bare, view.list(StorageClass)):\n"
+                "                spec = evolve(spec, storage_class_name=default.metadata.name)\n"
                 "                assigned = yield view.update(evolve(claim, spec=spec))\n"
-                "                return None if assigned.ok else "
-                "try_again(assigned.reason)\n"
+                "                return None if assigned.ok else try_again(assigned.reason)\n"
                 "    node = None\n"
             ),
         ),

@@ -1,7 +1,7 @@
 """U116167: The pod garbage collector deletes older finished pods before evicted ones."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U116167",
@@ -13,8 +13,8 @@ DEFECT = Defect(
     faults="the terminated pods exceed the threshold, and a newer one was evicted",
     edits=(
         SourceEdit(
-            "wavetank.model.controllers.pod_garbage",
-            "surplus",
+            "wavetank.model.controllers.pod_gc",
+            "excess_terminated_pods",
             'pod.status.reason != "Evicted",',
             "",
         ),

@@ -1,7 +1,7 @@
 """U116550: A binding that was decided for a deleted pod is applied to its successor."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U116550",
@@ -13,8 +13,8 @@ DEFECT = Defect(
     faults="a pod is recreated while its binding is in flight",
     edits=(
         SourceEdit(
-            "wavetank.model.apiserver.change",
-            "binding_refused",
+            "wavetank.model.apiserver.updates",
+            "binding_error",
             "uid is not None and uid != pod.metadata.uid",
             "False",
         ),

@@ -2,8 +2,8 @@
 dry run.
 """
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U116554",
@@ -19,13 +19,13 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.apiserver.eviction",
-            "_told_and_deleted",
+            "_add_condition_and_delete",
             "request.resource_version is not None",
             "False",
         ),
         SourceEdit(
             "wavetank.model.apiserver.eviction",
-            "_told_and_deleted",
+            "_add_condition_and_delete",
             "marked, terms)",
             "marked, evolve(terms, dry_run=False))",
         ),

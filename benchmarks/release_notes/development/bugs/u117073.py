@@ -1,7 +1,7 @@
 """U117073: A DaemonSet does not replace a pod in the phase Succeeded."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U117073",
@@ -13,14 +13,14 @@ DEFECT = Defect(
     faults="a daemon pod ends in the phase Succeeded",
     edits=(
         SourceEdit(
-            "wavetank.model.controllers.daemon_set.placing",
-            "to_place",
+            "wavetank.model.controllers.daemon_set.planning",
+            "plan_pod_placement",
             "if not is_terminal(pod)]",
             'if pod.status.phase != "Failed"]',
         ),
         SourceEdit(
-            "wavetank.model.controllers.daemon_set.placing",
-            "to_place",
+            "wavetank.model.controllers.daemon_set.planning",
+            "plan_pod_placement",
             "if is_terminal(pod)]",
             'if pod.status.phase == "Failed"]',
         ),

@@ -1,7 +1,7 @@
 """U122056: The disruption controller drops other writers' conditions when it updates a budget."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U122056",
@@ -14,15 +14,15 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.controllers.disruption",
-            "_sync",
-            "        response = yield from write(",
+            "_sync_pdb",
+            "        response = yield from update_pdb_status(",
             (
                 '        if counted is not None and "conditions" in status.rest:\n'
-                '            own = (c for c in status.rest["conditions"] if c.get("type")'
-                ' == "DisruptionAllowed")\n'
+                '            own = (c for c in status.rest["conditions"] if c.get("type") '
+                '== "DisruptionAllowed")\n'
                 '            status = evolve(status, rest=status.rest.set("conditions", '
                 "tuple(own)))\n"
-                "        response = yield from write("
+                "        response = yield from update_pdb_status("
             ),
         ),
     ),

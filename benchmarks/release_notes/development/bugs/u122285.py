@@ -1,7 +1,7 @@
 """U122285: A pod that node affinity rejected is not requeued when a new node loses its taint."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U122285",
@@ -14,7 +14,7 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.scheduler.queue",
-            "woken",
+            "pods_to_requeue",
             "            hints = [",
             (
                 "            from wavetank.model.api.selectors import untolerated\n"

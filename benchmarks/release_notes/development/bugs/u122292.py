@@ -2,8 +2,8 @@
 taint.
 """
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U122292",
@@ -18,7 +18,7 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.scheduler.queue",
-            "woken",
+            "pods_to_requeue",
             "            hints = [",
             (
                 "            from wavetank.model.api.selectors import untolerated\n"

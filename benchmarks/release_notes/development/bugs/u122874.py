@@ -2,8 +2,8 @@
 removed.
 """
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U122874",
@@ -16,19 +16,18 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.controllers.node_lifecycle",
-            "_next_to_empty",
+            "_pick_nodes_to_taint",
             "        last = emptied.get(zone)\n",
             (
                 "        last = emptied.get(zone)\n"
-                "        if not cut_off and wait is not None and (last is None or "
-                "view.now - last >= wait):\n"
+                "        if not cut_off and wait is not None and (last is None or view.now "
+                "- last >= wait):\n"
                 "            for node in nodes:\n"
-                "                is_lost = any(taint.key == UNREACHABLE for taint in "
-                "node.spec.taints)\n"
-                "                if is_lost and not _is_emptied(node) and not "
-                "ready_of(node):\n"
-                '                    raise AttributeError("the node has no Ready '
-                'condition")\n'
+                "                is_lost = any(taint.key == UNREACHABLE_TAINT_KEY for "
+                "taint in node.spec.taints)\n"
+                "                if is_lost and not _has_no_execute_taint(node) and not "
+                "ready_condition_status(node):\n"
+                '                    raise AttributeError("the node has no Ready condition")\n'
             ),
         ),
     ),

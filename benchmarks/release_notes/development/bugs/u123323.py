@@ -2,8 +2,8 @@
 Always.
 """
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U123323",
@@ -15,8 +15,8 @@ DEFECT = Defect(
     faults="a sidecar exits in a pod with the restart policy Never or OnFailure",
     edits=(
         SourceEdit(
-            "wavetank.model.api.change_rules",
-            "pod_status_change",
+            "wavetank.model.api.update_validation",
+            "validate_pod_status_update",
             "    terminated = {",
             (
                 "    inits = {each.name: each.state.terminated for each in "

@@ -1,7 +1,7 @@
 """U128850: A Service does not resolve a named port of a sidecar."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U128850",
@@ -13,8 +13,8 @@ DEFECT = Defect(
     faults="a Service's targetPort names a port of a sidecar",
     edits=(
         SourceEdit(
-            "wavetank.model.controllers.endpoints",
-            "port_of",
+            "wavetank.model.controllers.endpoint_slices",
+            "resolve_target_port",
             "(*pod.spec.containers, *sidecars)",
             "pod.spec.containers",
         ),

@@ -1,7 +1,7 @@
 """U129058: Pods that a nomination kept off a node are not requeued when it is removed."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U129058",
@@ -13,8 +13,8 @@ DEFECT = Defect(
     faults="a nominated pod is deleted, or nominated for another node",
     edits=(
         SourceEdit(
-            "wavetank.model.scheduler.hints",
-            "a_pod_leaves",
+            "wavetank.model.scheduler.queueing_hints",
+            "does_pod_free_resources",
             " or event.old.spec.priority >= pod.spec.priority",
             "",
         ),

@@ -1,7 +1,7 @@
 """U129174: A LoadBalancer Service cannot expose port 10250."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U129174",
@@ -14,14 +14,14 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.api.service_validation",
-            "service",
-            "    yield from _ports(spec.ports)",
+            "validate_service",
+            "    yield from _validate_service_ports(spec.ports)",
             (
                 "    for number, port in enumerate(spec.ports):\n"
                 '        if spec.type == "LoadBalancer" and port.port == 10250:\n'
                 '            yield Cause(f"spec.ports[{number}]", INVALID, "the kubelet '
                 'uses this port")\n'
-                "    yield from _ports(spec.ports)"
+                "    yield from _validate_service_ports(spec.ports)"
             ),
         ),
     ),

@@ -1,7 +1,7 @@
 """U129301: A negative revisionHistoryLimit crashes the StatefulSet controller."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U129301",
@@ -14,7 +14,7 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.controllers.stateful_set.controller",
-            "_sync",
+            "_sync_stateful_set",
             "    live = [",
             (
                 "    if owner.spec.revision_history_limit < 0:\n"

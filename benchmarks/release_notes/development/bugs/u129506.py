@@ -1,7 +1,7 @@
 """U129506: A status update of a custom resource fails on an unchanged field that became invalid."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U129506",
@@ -13,8 +13,8 @@ DEFECT = Defect(
     faults="a schema is tightened, and then another status field is written",
     edits=(
         SourceEdit(
-            "wavetank.model.apiserver.custom",
-            "custom_causes",
+            "wavetank.model.apiserver.custom_resources",
+            "validate_custom_resource",
             '"required": ()}, "", old_data)',
             '"required": ()}, "", ABSENT)',
         ),

@@ -1,7 +1,7 @@
 """U129946: A pod or workload with a postStart sleep and no preStop sleep cannot be updated."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U129946",
@@ -13,8 +13,8 @@ DEFECT = Defect(
     faults="a container has a postStart hook with the sleep action",
     edits=(
         SourceEdit(
-            "wavetank.model.apiserver.change",
-            "_written",
+            "wavetank.model.apiserver.updates",
+            "_prepare_write",
             "    stored = found.value\n",
             (
                 "    stored = found.value\n"

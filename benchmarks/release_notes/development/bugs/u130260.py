@@ -1,7 +1,7 @@
 """U130260: Balanced allocation draws pods without requests to the most evenly used node."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U130260",
@@ -13,7 +13,7 @@ DEFECT = Defect(
     faults="a best-effort pod is scheduled on unevenly used nodes",
     edits=(
         SourceEdit(
-            "wavetank.model.scheduler.scoring",
+            "wavetank.model.scheduler.score_plugins",
             "balanced_allocation_scores",
             "not any(map(wanted.get, args.balanced_resources))",
             "False",

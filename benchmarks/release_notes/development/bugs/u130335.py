@@ -1,7 +1,7 @@
 """U130335: The kubelet gives up a volume whose claim is terminating, but still protected."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U130335",
@@ -13,8 +13,8 @@ DEFECT = Defect(
     faults="a pod's claim is deleted, and its node restarts",
     edits=(
         SourceEdit(
-            "wavetank.model.kubelet.mounting",
-            "mount",
+            "wavetank.model.kubelet.volume_manager",
+            "mount_pod_volumes",
             '        if response.obj.status.phase != "Bound":',
             (
                 "        if response.obj.metadata.deletion_timestamp is not None:\n"

@@ -1,7 +1,7 @@
 """U130405: Several controller roles may list a resource, but not watch it."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U130405",
@@ -14,7 +14,7 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.apiserver.default_roles",
-            "default_objects",
+            "default_rbac_objects",
             '                fields["rules"].append(',
             (
                 '                if (name.removeprefix("system:controller:"), others[1]) '

@@ -1,7 +1,7 @@
 """U135392: The affinity, spread and volume limit hints ignore the removal of a nominated pod."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U135392",
@@ -13,14 +13,14 @@ DEFECT = Defect(
     faults="a nominated pod that blocks another through inter-pod rules is deleted",
     edits=(
         SourceEdit(
-            "wavetank.model.scheduler.hints",
-            "_pods_change",
-            "a_pod_leaves(pod, event) and",
-            "a_pod_leaves(pod, event) and bool(event.old.spec.node_name) and",
+            "wavetank.model.scheduler.queueing_hints",
+            "_has_matching_pod_changed",
+            "does_pod_free_resources(pod, event) and",
+            "does_pod_free_resources(pod, event) and bool(event.old.spec.node_name) and",
         ),
         SourceEdit(
             "wavetank.model.scheduler.queue",
-            "woken",
+            "pods_to_requeue",
             "for name in failed.plugins]",
             (
                 "for name in failed.plugins]\n"

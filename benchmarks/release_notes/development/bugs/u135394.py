@@ -1,7 +1,7 @@
 """U135394: A pod that inter-pod affinity rejected is not requeued when its own labels change."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U135394",
@@ -14,7 +14,7 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.scheduler.queue",
-            "own_key",
+            "keys_for_pod_event",
             "    was, now = ",
             (
                 '    if event.type == "MODIFIED" and event.old.spec == event.obj.spec and'
@@ -28,7 +28,7 @@ DEFECT = Defect(
         ),
         SourceEdit(
             "wavetank.model.scheduler.queue",
-            "woken",
+            "pods_to_requeue",
             "    was, now = ",
             (
                 "    is_pending = event.kind == Pod.kind and not event.obj.spec.node_name"

@@ -1,7 +1,7 @@
 """U135428: A StatefulSet counts a pod as available up to minReadySeconds late."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U135428",
@@ -13,7 +13,10 @@ DEFECT = Defect(
     faults="pods with minReadySeconds become ready at different times",
     edits=(
         SourceEdit(
-            "wavetank.model.controllers.stateful_set.controller", "_sync", "if polls and (", "if ("
+            "wavetank.model.controllers.stateful_set.controller",
+            "_sync_stateful_set",
+            "if polls and (",
+            "if (",
         ),
     ),
     is_benchmark=True,

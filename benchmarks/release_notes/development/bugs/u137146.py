@@ -1,7 +1,7 @@
 """U137146: A restarted kubelet does not restart the crashed containers beside a probed sidecar."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U137146",
@@ -16,7 +16,7 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.kubelet.admission",
-            "admit_all",
+            "admit_pods_on_startup",
             "        if sandbox is not None and not sandbox.is_known:",
             (
                 "        probed = {c.name for c in pod.spec.init_containers if "

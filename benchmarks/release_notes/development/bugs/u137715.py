@@ -1,7 +1,7 @@
 """U137715: A write to a ServiceCIDR can change its status."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U137715",
@@ -13,8 +13,8 @@ DEFECT = Defect(
     faults="a client sends a ServiceCIDR with a status",
     edits=(
         SourceEdit(
-            "wavetank.model.apiserver.change",
-            "with_servers_part",
+            "wavetank.model.apiserver.updates",
+            "with_server_managed_fields",
             "row.has_status and",
             'row.has_status and stored.kind != "ServiceCIDR" and',
         ),

@@ -2,8 +2,8 @@
 autoscaling/v1.
 """
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U137856",
@@ -16,10 +16,10 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.api.conversion",
-            "_new_metric",
-            'target["type"] = _target_type(target)',
+            "_metric_to_v2",
+            'target["type"] = _metric_target_type(target)',
             (
-                'target["type"] = _target_type(target)\n'
+                'target["type"] = _metric_target_type(target)\n'
                 '            if source == "object":\n'
                 '                target.setdefault("value", "0")'
             ),
