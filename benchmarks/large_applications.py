@@ -2,7 +2,7 @@
 
     python benchmarks/large_applications.py [CASE ...] [--against ../other] [--cpu-limit 900]
 
-A case is ``readme`` (examples/shop, the README's test in 0.3.0), ``pass:N`` (a whole test of N
+A case is ``readme`` (examples/shop), ``pass:N`` (a whole test of N
 workloads) or ``singles:N`` (all their single disturbances, and one random step). Each runs under
 pytest in a new process. With ``--against``,
 both checkouts run at the same time, so that background load affects them alike.
@@ -60,16 +60,9 @@ MIXED_CLAIM = """
     user_operations = ["rollout", "drain", "delete_pod", "change_load"]
     max_user_operations = 1
 
-    if hasattr(stateful, "requests_succeed"):
-        front_answers = stateful.requests_succeed(
-            "shop/app0", allow_partial=True, within=600, needs={"shop/app0": ["data/app1"]}
-        )
-    else:
-
-        @invariant()
-        @stateful.within_seconds(600)
-        def front_serves(self):
-            assert self.state.serving_pods("shop/app0") and self.state.serving_pods("data/app1")
+    front_answers = stateful.requests_succeed(
+        "shop/app0", allow_partial=True, within=600, needs={"shop/app0": ["data/app1"]}
+    )
 """
 
 FOOTER = """
@@ -78,26 +71,18 @@ TestApp = App.TestCase
 """
 
 NO_VARIATION = """
-if hasattr({machine}, "vary"):  # 0.3.0 varies nothing
-    {machine}.vary = ()
+{machine}.vary = ()
 """
 
 ONLY_SINGLES = """
-try:
-    from wavetank.search.timelines.search import STAGE_SHARES
-except ImportError:  # 0.3.0
-    from wavetank.timelines.search import STAGE_SHARES
+from wavetank.search.timelines.search import STAGE_SHARES
+from wavetank.stateful.phases import reduction
 
 # The step limits are proportional to the settings, which are cut to one random step here.
 usual = TestApp.settings.max_examples * TestApp.settings.stateful_step_count
 for stage in STAGE_SHARES:
     STAGE_SHARES[stage] *= usual * {factor} if stage.name == "SINGLES" else 0
-try:
-    import wavetank.stateful.phases.reduction as reduction  # its path in every release
-
-    reduction.WHOLE_CLUSTER_SHARE *= usual
-except ImportError:  # 0.3.0
-    pass
+reduction.WHOLE_CLUSTER_SHARE *= usual
 App.max_disturbances = 1
 TestApp.settings = settings(TestApp.settings, max_examples=1, stateful_step_count=1)
 """

@@ -21,8 +21,6 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
-from wavetank.invariants.renamed import present_name
-
 ROOT = Path(__file__).parents[1]
 FOLDERS = ("wavetank", "model", "invariants", "examples", "traces")
 FILES = ("pyproject.toml", "setup.py", "README.md", "LICENSE")
@@ -76,7 +74,7 @@ def run_test(site: Path, machine: str, options: argparse.Namespace) -> Result:
         seconds = cpu_of_children() - before
         for path in Path(project).glob("traces/*.json"):
             trace = json.loads(path.read_text())
-            check = present_name(trace["invariant"])
+            check = trace["invariant"]
             return Result("found", seconds, f"{len(trace['actions']):>4} steps  {check}")
     return Result("error" if done.returncode else "passed", seconds)
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 import csv
 import runpy
 import sys
-import warnings
 
 from cli_reference import ROOT, table, write_pages
 
@@ -25,8 +24,7 @@ The bugs are from the release notes of Kubernetes 1.28, 1.31 and 1.34.
 def render() -> str:
     """Return the page. Raise ``KeyError`` for the result of an unknown bug."""
     paths = ROOT.glob("benchmarks/release_notes/bugs/u*.py")
-    with warnings.catch_warnings(action="ignore", category=DeprecationWarning):
-        bugs = [runpy.run_path(str(path))["DEFECT"] for path in paths]  # they use former names
+    bugs = [runpy.run_path(str(path))["DEFECT"] for path in paths]
     titles = {bug.id: bug.title for bug in bugs}
     with (ROOT / "benchmarks/detection.csv").open(encoding="utf-8", newline="") as file:
         rows = [(each["id"], titles[each["id"]], each["seconds"]) for each in csv.DictReader(file)]

@@ -5,6 +5,7 @@
 Each ``u*.py`` file defines a ``DEFECT``. A fresh process injects it, and runs the search of
 ``wavetank hunt --model kube --jobs 1`` on a CPU clock, without shrinking. The search is not told
 that there is a bug. A finding counts only if its invariant holds when the clean model replays it.
+The bugs quote the source of this release. To score another release, use its own ``benchmarks/``.
 
 Exit codes: 0 every bug was scored, 1 a bug could not be injected or hunted, 2 bad input.
 """
@@ -19,14 +20,13 @@ import runpy
 import subprocess
 import sys
 import time
-import warnings
 from collections import Counter
 from math import inf
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 from unittest.mock import patch
 
-if TYPE_CHECKING:  # wavetank is imported late, from the chosen checkout, by released paths
+if TYPE_CHECKING:  # wavetank is imported late, from the chosen checkout
     from wavetank.core.defects.defect import Defect
 
 SCRIPT = Path(__file__).resolve()
@@ -42,17 +42,8 @@ class Score(NamedTuple):
 
 
 def load_bug(path: Path) -> Defect:
-    """Return a file's defect. Older releases call its ``model`` argument ``layer``."""
-    from wavetank.core.defects import defect
-
-    original = defect.Defect
-    keyword = "model" if hasattr(original, "model") else "layer"
-
-    def build(**fields: Any) -> Defect:
-        return original(**{keyword if k in ("model", "layer") else k: v for k, v in fields.items()})
-
-    with patch.object(defect, "Defect", build):
-        bug: Defect = runpy.run_path(str(path))["DEFECT"]
+    """Return a file's defect."""
+    bug: Defect = runpy.run_path(str(path))["DEFECT"]
     if not bug.replaces and all(edit.old == edit.new for edit in bug.edits):
         raise ValueError("the defect changes nothing")
     return bug
@@ -85,7 +76,7 @@ def hunt_here(path: Path, seed: int, seconds: float) -> Score:
     from wavetank.search.hunts.request import HuntRequest
 
     gc.set_threshold(GC_THRESHOLD)
-    arguments: dict[str, Any] = {"world": "kube", "budget": f"{seconds}s", "seed": seed}
+    arguments: dict[str, Any] = {"model": "kube", "budget": f"{seconds}s", "seed": seed}
     request = evolve(HuntRequest.of(**arguments), shrinks=False, polishes=False)
     gc.freeze()
     # The command divides a hunt into tasks, whose deadline ignores ``Budget.of_cpu``.
@@ -130,7 +121,6 @@ def parse_arguments() -> tuple[argparse.Namespace, list[Path]]:
     add("folder", type=Path, metavar="BUG_FOLDER")
     add("ids", nargs="*", type=str.upper, metavar="ID", help="Score only these bugs")
     add("--checkout", type=Path, default=SCRIPT.parents[2], metavar="DIR", help="Default: this one")
-    add("--overrides", type=Path, metavar="DIR", help="Versions of some bugs for that checkout")
     add("--seed", type=int, default=0, metavar="N")
     add("--seconds", type=float, default=30, help="CPU time for each bug (default: 30)")
     add("--check", action="store_true", help="Only verify that all edits apply")
@@ -143,12 +133,9 @@ def parse_arguments() -> tuple[argparse.Namespace, list[Path]]:
         parser.error(f"{options.folder}: no file for {', '.join(unknown)}")
     if not (options.checkout / "wavetank" / "__init__.py").is_file():
         parser.error(f"--checkout {options.checkout}: expected a checkout of wavetank")
-    if options.overrides and not options.overrides.is_dir():
-        parser.error(f"--overrides {options.overrides}: no such directory")
     if not 0 < options.seconds < inf:
         parser.error("--seconds: expected a positive number")
-    files = bugs | (bugs_in(options.overrides) if options.overrides else {})
-    return options, [files[each] for each in dict.fromkeys(options.ids or bugs)]
+    return options, [bugs[each] for each in dict.fromkeys(options.ids or bugs)]
 
 
 def main() -> int:
@@ -157,7 +144,6 @@ def main() -> int:
     checkout = options.checkout.resolve()
     os.chdir(checkout)
     sys.path.insert(0, str(checkout))
-    warnings.simplefilter("ignore", DeprecationWarning)  # former names work in every checkout
     if options.check:
         return check(paths)
     if options.worker:

@@ -31,18 +31,20 @@ DEFECT = Defect(
             "evict_under_pressure",
             "    memory: KubeletMemory = yield Recall()",
             (
-                "            from wavetank.model.machines.commands import Inspect, Note\n"
-                "            from wavetank.model.machines.life import told_to_stop\n"
+                "            from wavetank.model.machines.commands import InspectMachine, "
+                "UpdateSandbox\n"
+                "            from wavetank.model.machines.container_timeline import "
+                "schedule_graceful_stop\n"
                 "\n"
-                "            evicted = (yield Inspect()).pods[uid]\n"
+                "            evicted = (yield InspectMachine()).pods[uid]\n"
                 "            grace = pods[uid].spec.termination_grace_period_seconds\n"
                 "            runs = []\n"
                 "            for was, run in zip(machine.pods[uid].containers, "
                 "evicted.containers):\n"
-                "                slow = told_to_stop(was, 0, grace, view.now)\n"
+                "                slow = schedule_graceful_stop(was, 0, grace, view.now)\n"
                 '                is_slow = run.state == "running" and slow.ends_at > view.now + 1\n'
                 "                runs.append(slow if is_slow else run)\n"
-                "            yield Note(evolve(evicted, containers=tuple(runs)))\n"
+                "            yield UpdateSandbox(evolve(evicted, containers=tuple(runs)))\n"
                 "    memory: KubeletMemory = yield Recall()"
             ),
         ),

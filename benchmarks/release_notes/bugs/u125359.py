@@ -18,7 +18,7 @@ DEFECT = Defect(
             "    writes: list[Request] = []\n",
             (
                 "    writes: list[Request] = []\n"
-                "    from wavetank.model.client.asks import Recall, Remember\n"
+                "    from wavetank.model.client.effects import Recall, Remember\n"
                 "\n"
                 "    tracked = (yield Recall()) or frozenset()\n"
             ),

@@ -11,6 +11,7 @@ from wavetank.core.defects.bank import (
     defect_named,
     is_user_defect,
     put_back,
+    register_defect,
 )
 from wavetank.core.defects.defect import Anomaly, Defect, Replacement
 from wavetank.core.support.errors import BadInput
@@ -59,6 +60,28 @@ def test_defect_for_a_missing_function_raises_lookup_error() -> None:
         replaces=(Replacement("wavetank.model.raft.commit", "no_such_function", print),),
     )
     with pytest.raises(LookupError, match="has no function 'no_such_function'"), put_back(stale):
+        pass
+
+
+@pytest.mark.parametrize(
+    "by",
+    [
+        lambda view, job: None,
+        lambda view, job, *, other=False: None,
+        lambda view, job, further, *, as_of_1_34=False: None,
+    ],
+)
+def test_a_replacement_must_take_the_parameters_of_the_original(by) -> None:
+    replaces = (
+        Replacement("wavetank.model.controllers.job.controller", "manage_and_track_pods", by),
+    )
+    defect = Defect(
+        id="X1", name="x", title="", source="", model="kube", breaks=(), replaces=replaces
+    )
+    message = "wrong parameters; expected: view, job, as_of_1_34"
+    with pytest.raises(ValueError, match=message):
+        register_defect(defect, "bugs.py:1")
+    with pytest.raises(ValueError, match=message), put_back(defect):
         pass
 
 

@@ -21,7 +21,6 @@ def test_every_expressible_bug_of_the_sample_is_written(folder):
 
 
 @pytest.mark.slow
-@pytest.mark.filterwarnings("ignore::DeprecationWarning")  # the bugs also apply to older releases
 @pytest.mark.parametrize(("folder", "name"), [(each, name) for each in SETS for name in BUGS[each]])
 def test_a_witness_shows_harm_only_with_its_bug(folder, name):
     witness = import_module(f"{folder.replace('/', '.')}.witnesses.{name.lower()}")

@@ -20,6 +20,12 @@ def test_an_edit_reaches_references_that_were_taken_before():
     assert workload_display_name("default/web") == "Deployment default/web"
 
 
+def test_an_edit_that_uses_an_unknown_name_is_reported():
+    edit = SourceEdit(USERS, "workload_display_name", '" ".join', "no_such_name")
+    with pytest.raises(LookupError, match="no name 'no_such_name'"), put_back(defect_with(edit)):
+        pass
+
+
 def test_two_edits_of_one_method_both_apply():
     first = SourceEdit(USERS, "Cordon.sentence", "a user", "a robot")
     second = SourceEdit(USERS, "Cordon.sentence", "cordons", "paints")

@@ -21,7 +21,7 @@ DEFECT = Defect(
             "pods_to_requeue",
             "            hints = [",
             (
-                "            from wavetank.model.api.selectors import untolerated\n"
+                "            from wavetank.model.api.selectors import find_untolerated_taint\n"
                 "\n"
                 '            affected = {"InterPodAffinity", "VolumeBinding", '
                 '"VolumeZone", "VolumeRestrictions", "NodeVolumeLimits", '
@@ -31,7 +31,7 @@ DEFECT = Defect(
                 "                taints = [each for each in event.obj.spec.taints if "
                 'each.effect == "NoSchedule"]\n'
                 "                if set(failed.plugins) <= affected and "
-                "untolerated(taints, pod.spec.tolerations):\n"
+                "find_untolerated_taint(taints, pod.spec.tolerations):\n"
                 "                    continue\n"
                 "            hints = ["
             ),

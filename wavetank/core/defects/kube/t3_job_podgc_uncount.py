@@ -1,9 +1,23 @@
 """T3: a Job counts its finished pods only as long as they exist."""
 
+from typing import Any
+
 from wavetank.core.defects.defect import Defect, Replacement
-from wavetank.model.api.batch import JobSpec
+from wavetank.model.api.batch import Job, JobSpec
+from wavetank.model.client.effects import Effect, Reconciled
+from wavetank.model.client.view import View
 from wavetank.model.cluster.config import KubeConfig, batch_job
 from wavetank.model.controllers.job.legacy_tracking import sync_job_without_finalizers
+from wavetank.model.program import Program
+
+
+def count_existing_pods(
+    view: View, job: Job, *, as_of_1_34: bool = False
+) -> Program[Effect, Any, Reconciled]:
+    """Sync the Job without finalizers, whichever release the controller follows."""
+    del as_of_1_34
+    return sync_job_without_finalizers(view, job)
+
 
 DEFECT = Defect(
     id="T3",
@@ -22,7 +36,7 @@ DEFECT = Defect(
         Replacement(
             "wavetank.model.controllers.job.controller",
             "manage_and_track_pods",
-            sync_job_without_finalizers,
+            count_existing_pods,
         ),
     ),
     config=KubeConfig(objects=(batch_job(JobSpec(parallelism=1, completions=2)),)),
