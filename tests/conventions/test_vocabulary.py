@@ -30,7 +30,6 @@ RETIRED_WORDS = {
 EXEMPT_PATHS = {
     "wavetank/compat/": "it provides the names of earlier releases",
     "tests/compat/": "it has the programs of earlier releases, and tests of their names",
-    "benchmarks/release_notes/score.py": "it also runs on earlier releases",
 }
 EXEMPT_PHRASES = {
     r"--tank-[\w-]*|--world\b|--wishes\b": "released options",

@@ -17,8 +17,8 @@ DEFECT = Defect(
             "schedule_one",
             "queue.is_gated(profile, pod)",
             (
-                "(queue.is_held_back(profile, pod) and not queue.backoff_left(memory, "
-                "key, view.now))"
+                "(queue.is_gated(profile, pod) and not "
+                "queue.remaining_backoff_seconds(memory, key, view.now))"
             ),
         ),
     ),

@@ -26,7 +26,7 @@ DEFECT = Defect(
                 "            memory = memory.set(event.key, left)\n"
                 '        elif event.type == "ADDED" and event.key in memory:\n'
                 "            memory = memory.set(uid, memory[event.key]).discard(event.key)\n"
-                "    return expectations.observe(memory, event)"
+                "    return expectations.update_expectations(memory, event)"
             ),
         ),
         SourceEdit(

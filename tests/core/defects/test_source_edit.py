@@ -20,9 +20,10 @@ def test_an_edit_reaches_references_that_were_taken_before():
     assert workload_display_name("default/web") == "Deployment default/web"
 
 
-def test_an_edit_that_uses_an_unknown_name_is_reported():
-    edit = SourceEdit(USERS, "workload_display_name", '" ".join', "no_such_name")
-    with pytest.raises(LookupError, match="no name 'no_such_name'"), put_back(defect_with(edit)):
+@pytest.mark.parametrize("name", ["no_such_name", "queue.no_such_name"])
+def test_an_edit_that_uses_an_unknown_name_is_reported(name):
+    edit = SourceEdit("wavetank.model.scheduler.scheduler", "schedule_one", "queue.is_gated", name)
+    with pytest.raises(LookupError, match=f"no name '{name}'"), put_back(defect_with(edit)):
         pass
 
 

@@ -56,7 +56,7 @@ def noop_mutant(value=None):
 
 
 def one_pod_at_a_time_mutant(right):
-    def wrong(uid, pods, now):
+    def wrong(uid, pods, now, **_):
         for pod in pods:
             yield from right(uid, [evolve(pod, spec=evolve(pod.spec, containers=()))], now)
 
@@ -144,7 +144,7 @@ MISTAKES = {
     "replicaset_drops_expectations_of_skipped_creates": (
         "named_ports",
         "controllers.expectations.create_pods",
-        lambda right: lambda uid, pods, now: early_stop_mutant(right(uid, pods, now)),
+        lambda right: lambda uid, pods, now, **_: early_stop_mutant(right(uid, pods, now)),
         Scale("default/web", 5),
     ),
     "replicaset_expects_deletion_until_observed": (

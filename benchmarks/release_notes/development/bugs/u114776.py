@@ -16,7 +16,7 @@ DEFECT = Defect(
             "wavetank.model.api.client_rules.formats",
             "_secret_reference_error",
             "dns_subdomain_error(name)",
-            "not_a_label(name)",
+            "dns_label_error(name)",
         ),
     ),
     is_benchmark=True,

@@ -22,8 +22,6 @@ DEFECT = Defect(
             "    node = None\n",
             (
                 "    if not named and not candidates:\n"
-                "        from wavetank.model.api.volume_binding import storage_class_name_of\n"
-                "\n"
                 '        if storage_class_name_of(claim) == claim.spec.storage_class_name == "":\n'
                 "            spec = evolve(claim.spec, storage_class_name=None)\n"
                 "            bare = evolve(claim, metadata=ObjectMeta(), spec=spec)\n"

@@ -23,7 +23,8 @@ DEFECT = Defect(
             "wavetank.model.scheduler.scheduler",
             "_scheduling_cycle",
             "Reconciled(\n        queue.MAX_UNSCHEDULABLE_SECONDS,",
-            'Reconciled(0 if "terminating pods" in str(outcome) else queue.FLUSH_SECONDS,',
+            'Reconciled(0 if "terminating pods" in str(outcome) else '
+            "queue.MAX_UNSCHEDULABLE_SECONDS,",
         ),
     ),
 )
