@@ -20,6 +20,13 @@ def test_an_edit_reaches_references_that_were_taken_before():
     assert workload_display_name("default/web") == "Deployment default/web"
 
 
+@pytest.mark.parametrize("name", ["no_such_name", "queue.no_such_name"])
+def test_an_edit_that_uses_an_unknown_name_is_reported(name):
+    edit = SourceEdit("wavetank.model.scheduler.scheduler", "schedule_one", "queue.is_gated", name)
+    with pytest.raises(LookupError, match=f"no name '{name}'"), put_back(defect_with(edit)):
+        pass
+
+
 def test_two_edits_of_one_method_both_apply():
     first = SourceEdit(USERS, "Cordon.sentence", "a user", "a robot")
     second = SourceEdit(USERS, "Cordon.sentence", "cordons", "paints")

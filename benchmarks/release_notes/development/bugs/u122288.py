@@ -1,7 +1,7 @@
 """U122288: A pod that found only cordoned nodes is not requeued when a new node loses its taint."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U122288",
@@ -14,10 +14,10 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.scheduler.queue",
-            "woken",
+            "pods_to_requeue",
             "            hints = [",
             (
-                "            from wavetank.model.api.selectors import untolerated\n"
+                "            from wavetank.model.api.selectors import find_untolerated_taint\n"
                 "\n"
                 '            affected = {"NodeUnschedulable"}\n'
                 '            if (event.kind, event.type) == ("Node", "ADDED") and '
@@ -25,7 +25,7 @@ DEFECT = Defect(
                 "                taints = [each for each in event.obj.spec.taints if "
                 'each.effect == "NoSchedule"]\n'
                 "                if set(failed.plugins) <= affected and "
-                "untolerated(taints, pod.spec.tolerations):\n"
+                "find_untolerated_taint(taints, pod.spec.tolerations):\n"
                 "                    continue\n"
                 "            hints = ["
             ),
