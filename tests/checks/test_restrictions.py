@@ -34,7 +34,7 @@ metadata: {name: web}
 spec: {selector: {app: web}, ports: [{port: 80}]}
 """
 AVAILABILITY = '''
-from wavetank.own import always
+from wavetank import always
 
 @always("kube", source="the test's SLO")
 def web_is_available(cluster):

@@ -7,7 +7,7 @@ import sys
 import pytest
 
 from tests.support.paths import ROOT
-from wavetank.core.support.add_ons import CHECK, add_on_of
+from wavetank.selftest.add_ons import CHECK, add_on_of
 
 LISTED = """
 import sys

@@ -89,7 +89,7 @@ def test_only_the_former_backend_imports_hypothesis_internals() -> None:
         if isinstance(node, ast.Import | ast.ImportFrom)
         and "hypothesis.internal" in ast.unparse(node)
     }
-    assert users == {"wavetank/compat/hypothesis_modes.py"}
+    assert not users
 
 
 @pytest.mark.slow

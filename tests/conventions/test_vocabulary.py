@@ -28,8 +28,7 @@ RETIRED_WORDS = {
 """A pattern for the forms of each retired word, and the words to use instead."""
 
 EXEMPT_PATHS = {
-    "wavetank/compat/": "it provides the names of earlier releases",
-    "tests/compat/": "it has the programs of earlier releases, and tests of their names",
+    "tests/compat/": "it has the files of earlier releases",
 }
 EXEMPT_PHRASES = {
     r"--tank-[\w-]*": "options of the pytest plugin",
@@ -37,11 +36,6 @@ EXEMPT_PHRASES = {
     r'"\w+"': "a stored value, such as a JSON key, in double quotes",
     r"\bActualStateOfWorld\b|\bwritable[ _]layer\b": "terms of Kubernetes",
 }
-FORMER_NAMES = {
-    *("Layer", "EtcdWorld", "FullWorld"),
-    *("add_world", "layer_named", "load_manifest_world"),
-}
-"""Exempt in ``wavetank/__init__.py``, which declares them for the type checkers of users."""
 
 WORD = re.compile(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+")
 RETIRED = re.compile("|".join(RETIRED_WORDS))
@@ -89,10 +83,7 @@ def violations(path: str, source: str = "") -> list[str]:
         return []
     texts = sorted(names_and_prose(source)) if any(retired_words_in(source)) else []
     return [f"{path}: in the path, {advice}" for advice in retired_words_in(path)] + [
-        f"{path}:{line}: {advice}"
-        for line, text in texts
-        if not (path == "wavetank/__init__.py" and text in FORMER_NAMES)
-        for advice in retired_words_in(text)
+        f"{path}:{line}: {advice}" for line, text in texts for advice in retired_words_in(text)
     ]
 
 

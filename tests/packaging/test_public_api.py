@@ -22,7 +22,7 @@ PUBLIC_MODULES = {
 
 
 def run_python(code):
-    command = [sys.executable, "-W", "ignore::DeprecationWarning", "-c", code]
+    command = [sys.executable, "-c", code]
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True)
     assert done.returncode == 0, done.stderr
     return done.stdout
@@ -31,17 +31,12 @@ def run_python(code):
 def test_run_time_names_are_those_that_type_checkers_see():
     tree = ast.parse((ROOT / "wavetank" / "__init__.py").read_text())
     block = next(node for node in tree.body if isinstance(node, ast.If))
-    assignments = [node for node in block.body if isinstance(node, ast.Assign)]
-    former = {node.targets[0].id: node.value.id for node in assignments}
-    statements = [node for node in block.body if node not in assignments]
-    imports = [(node.module, alias) for node in statements for alias in node.names]
-    assert sorted([*former, *(alias.asname for _, alias in imports)]) == wavetank.__all__
-    assert all(getattr(wavetank, old) is getattr(wavetank, new) for old, new in former.items())
+    imports = [(node.module, alias) for node in block.body for alias in node.names]
+    assert sorted(alias.asname for _, alias in imports) == wavetank.__all__
     assert set(wavetank.__all__) <= set(dir(wavetank))
-    own = import_module("wavetank.own")
     for module, alias in imports:
         value = vars(import_module(module))[alias.name]
-        assert getattr(wavetank, alias.name) is getattr(own, alias.name) is value
+        assert getattr(wavetank, alias.name) is value
 
 
 def test_every_kind_is_exported():
@@ -57,29 +52,11 @@ def test_names_are_imported_on_first_use():
         f"import sys, wavetank; dir(wavetank); {loaded}; from wavetank import Pod; {loaded}"
     ).splitlines()
     assert before.replace("wavetank.", "").split() == [
-        *("compat", "compat.imports", "compat.members"),
-        *("core", "core.support", "core.support.added_invariants", "core.support.deprecation"),
+        *("core", "core.support", "core.support.added_invariants"),
         "version",
     ]
     assert "wavetank.model.api.pod" in after
     assert "wavetank.model.cluster" not in after
-
-
-@pytest.mark.slow
-def test_hunt_and_replay_are_functions_and_importable_legacy_modules():
-    run_python(
-        "import inspect, wavetank.hunt, wavetank.replay\n"
-        "from wavetank.hunt import Budget, hunt as old\n"
-        "from wavetank import hunt, replay\n"
-        "assert hunt is old and inspect.isfunction(replay)\n"
-        "assert wavetank.hunt.hunt is hunt and wavetank.hunt.Budget is Budget\n"
-        "assert wavetank.replay.Replay is wavetank.ReplayResult"
-    )
-    run_python(
-        "import wavetank; hunt = wavetank.hunt\n"
-        "from wavetank.hunt import hunt as old\n"
-        "assert wavetank.hunt is hunt is old"
-    )
 
 
 @pytest.mark.parametrize("path", sorted((ROOT / "examples").rglob("*.py")), ids=lambda p: p.stem)

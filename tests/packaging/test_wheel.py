@@ -141,10 +141,8 @@ def test_plugin_imports_nothing_heavy_in_an_unrelated_run(site: Path, project: P
     done = installed_python(site, project, "-m", "pytest", "-s", *alone, "tests")
     assert "LOADED: []" in done.stdout, done.stdout
     modules = (
-        *("compat", "compat.imports", "compat.members"),
         *("core", "core.support", "core.support.added_invariants", "core.support.brief"),
         *("core.support.bundled_files", "core.support.context_variables"),
-        "core.support.deprecation",
         *("core.support.errors", "core.support.failure_listener", "core.support.fix_limit"),
         *("core.support.interrupts", "core.support.jobs", "core.support.log_commands"),
         *("core.support.model_checks", "core.support.platforms"),
@@ -164,7 +162,7 @@ from typing import assert_type
 
 from wavetank import ControlPlane, CustomKind, CustomResource, Endpoint, FullState, Pod, View
 from wavetank import Nonsense, SimulationFactory
-from wavetank.own import RaftGroup, add_rule
+from wavetank import RaftGroup, add_rule
 from wavetank.stateful import FullMachine, RunbookMachine
 
 

@@ -218,7 +218,7 @@ def test_scheduler_plugin_is_consulted_for_each_node_loss(
     wavetank: Any, as_if_large: None, tmp_path: Path, answer: str, code: int, words: str
 ) -> None:
     (path := tmp_path / "mine.py").write_text(
-        "from wavetank.own import Plugin, Refusal, add_plugin\n"
+        "from wavetank import Plugin, Refusal, add_plugin\n"
         f"add_plugin(Plugin('Mine', filter=lambda p, n, s: {answer} if n.name == 'n1' else None))"
     )
     done = wavetank("whatif", "lose", "1", "-", "--with", str(path), text=dump_json(WEB))

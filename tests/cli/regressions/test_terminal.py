@@ -195,7 +195,7 @@ def test_a_crash_is_one_line_that_says_how_to_report_it(
 
 
 OWN_FAULTY = """
-from wavetank.own import always
+from wavetank import always
 
 @always("raft", source="us")
 def nothing(group):

@@ -9,7 +9,7 @@ import pytest
 from tests.support.paths import ROOT
 from wavetank.model import program
 
-CONTROLLER = """from wavetank.own import Deployment, Reconciled, add_controller, controller
+CONTROLLER = """from wavetank import Deployment, Reconciled, add_controller, controller
 from tests.support.clock import compute_forever
 def reconcile(view, key):
     deployment = view.get(Deployment, key)

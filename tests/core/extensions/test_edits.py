@@ -10,10 +10,10 @@ import yaml
 
 from tests.support.apart import run_in_fork
 from tests.support.paths import ROOT
+from wavetank import CustomKind, decode_object, encode_object, evolve
 from wavetank.core.extensions import load_extensions
 from wavetank.manifests.edits import ResourceEdits
 from wavetank.model.api.json_mapping import thaw
-from wavetank.own import CustomKind, decode_object, encode_object, evolve
 from wavetank.search.hunts.request import HuntRequest
 
 WEBSITE = CustomKind("example.com/v1", "Website")
@@ -72,7 +72,7 @@ def test_second_resource_is_generated_unless_the_crd_forbids_it() -> None:
 
 
 RIGHT = """
-from wavetank.own import *
+from wavetank import *
 
 WEBSITE = CustomKind("example.com/v1", "Website")
 

@@ -1,4 +1,4 @@
-"""Extensions registered through ``wavetank.own``, and the errors that invalid ones produce.
+"""Extensions registered through ``wavetank``, and the errors that invalid ones produce.
 
 Each file is loaded in a process of its own, because what it declares stays declared.
 """
@@ -19,7 +19,7 @@ pytestmark = pytest.mark.slow
 MODEL_SOURCE = '''
 from collections.abc import Iterator
 
-from wavetank.own import (
+from wavetank import (
     Action, Card, Component, Fact, Lane, Model, Rule, Scene, Transition, add_model, always, evolve,
     frozen,
 )
@@ -126,7 +126,7 @@ def test_custom_model_is_checked_against_the_whole_contract(tmp_path: Path) -> N
     assert asked >= 13, "as many properties as of a built-in model"
 
 
-GHOST = """from wavetank.own import always, ghost
+GHOST = """from wavetank import always, ghost
 
 @ghost('raft', start=lambda part: 0)
 def led(value, before, seen, after):
@@ -134,8 +134,8 @@ def led(value, before, seen, after):
     return value
 """
 FAULT = """\
-from wavetank.own import *
-from wavetank.own import Action, Rule, Transition, add_rule, always, frozen
+from wavetank import *
+from wavetank import Action, Rule, Transition, add_rule, always, frozen
 
 
 @frozen
@@ -210,19 +210,19 @@ BROKEN = {
         r"mine.py:9: .*invariant election_safety: declared in .* rename one of them",
     ),
     "a controller of a name that is taken": (
-        "from wavetank.own import add_controller, controller\n"
+        "from wavetank import add_controller, controller\n"
         "def place(view, key):\n    yield from ()\n"
         "add_controller(controller('scheduler', 'Pod', place))\n",
         r"mine.py:4: .*scheduler",
     ),
     "a controller whose reconcile never asks": (
-        "from wavetank.own import add_controller, controller\n"
+        "from wavetank import add_controller, controller\n"
         "def place(view, key):\n    return []\n"
         "add_controller(controller('placer', 'Pod', place))\n",
         r"^wavetank: \S*mine.py:2: place is not a generator; it must yield its requests",
     ),
     "a controller whose reconcile is inside a function": (
-        "from wavetank.own import add_controller, controller\n"
+        "from wavetank import add_controller, controller\n"
         "def make():\n    def place(view, key):\n        yield from ()\n    return place\n"
         "add_controller(controller('placer', 'Pod', make()))\n",
         r"^wavetank: \S*mine.py:3: .*move it to the top level of its module",
@@ -237,14 +237,14 @@ BROKEN = {
         r"mine.py:9: .*two action types named 'crash'.*rename one with Rule",
     ),
     "no such name behind the door": (
-        "from wavetank.own import alwys\n",
+        "from wavetank import alwys\n",
         r"mine.py:1: cannot be imported: ImportError: cannot import name 'alwys'",
     ),
 }
 
 
 NO_REQUEST = """\
-from wavetank.own import add_controller, controller
+from wavetank import add_controller, controller
 
 def reconcile(view, key):
     yield "hello"
@@ -275,7 +275,7 @@ def test_contract_violation_is_one_message_with_file_and_line(
     assert done.stdout == ""
 
 
-CONTROLLER = """from wavetank.own import Deployment, Get, add_controller, controller
+CONTROLLER = """from wavetank import Deployment, Get, add_controller, controller
 def reconcile(view, key):
     {body}
 add_controller(controller('welcomer', 'Deployment', reconcile))

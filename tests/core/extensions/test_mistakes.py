@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 INVARIANT = """import sys; from tests.support.clock import compute_forever
-from wavetank.own import always, eventually, history, sometimes, transition
+from wavetank import always, eventually, history, sometimes, transition
 
 @{kind}
 {head}
@@ -77,8 +77,8 @@ def test_malformed_invariant_is_reported_with_its_line(
     assert done.stderr.count("\n") == 1, done.stderr
 
 
-RULE = """from wavetank.own import *
-from wavetank.own import Action, Rule, Schedule, Transition, add_rule, fault_rule, frozen
+RULE = """from wavetank import *
+from wavetank import Action, Rule, Schedule, Transition, add_rule, fault_rule, frozen
 @frozen
 class Sink(Action):
     member: int
@@ -156,7 +156,7 @@ def test_rule_that_is_never_enabled_is_reported_as_unused(
     assert "never enabled" not in done.stdout, done.stdout
 
 
-SHOP = """from wavetank.own import Action, Component, Model, Rule, Transition, add_model, frozen
+SHOP = """from wavetank import Action, Component, Model, Rule, Transition, add_model, frozen
 @frozen
 class Config:
     tills: int = 2
@@ -210,7 +210,7 @@ def test_model_breaking_the_contract_is_reported_with_its_line(
     assert done.stderr.count("\n") == 1, done.stderr
 
 
-CONTROLLERS = """from wavetank.own import Create, Reconciled, Remember, add_controller, controller
+CONTROLLERS = """from wavetank import Create, Reconciled, Remember, add_controller, controller
 def reconcile(view, key):
     yield {asked}
 def other(view, key):
@@ -269,7 +269,7 @@ def test_controller_breaking_the_contract_is_reported_with_its_line(
     assert done.stderr.count("\n") == 1, done.stderr
 
 
-TWICE = """from wavetank.own import always, ghost
+TWICE = """from wavetank import always, ghost
 {first}
 def led(*given):
     'Who led.'

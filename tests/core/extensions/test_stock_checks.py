@@ -11,7 +11,6 @@ import pytest
 
 from tests.support.apart import run_in_fork
 from tests.support.paths import ROOT
-from wavetank import own  # noqa: F401
 from wavetank.checks import runner  # noqa: F401
 from wavetank.core.extensions import invariants_for, load_extensions
 from wavetank.core.models import huntable_model_names, model_named
@@ -31,7 +30,7 @@ metadata: {name: settings}
 """
 
 CONTROLLER = """
-from wavetank.own import *
+from wavetank import *
 
 WEBSITE = CustomKind("example.com/v1", "Website")
 

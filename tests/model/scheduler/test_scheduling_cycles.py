@@ -6,6 +6,7 @@ import pytest
 
 from tests.checks.whatif.dumps import csi_node, decode_items, node, pods, with_disk
 from tests.model.controllers.conftest import ControllerDriver
+from wavetank import Plugin, Refusal, Wait
 from wavetank.core.defects.kube.f11_cascade import HIGH
 from wavetank.core.extensions import lookup_invariant
 from wavetank.core.extensions.scheduler_plugins import validate_plugin
@@ -21,7 +22,6 @@ from wavetank.model.evolve import evolve
 from wavetank.model.program import ProgramError
 from wavetank.model.scheduler import affinity, cache, filters, plugins, queue, volumes
 from wavetank.model.scheduler.scheduler import build_scheduler
-from wavetank.own import Plugin, Refusal, Wait
 
 NO = Refusal(("no",))
 

@@ -34,7 +34,7 @@ status: {allocatable: {cpu: 2, memory: 4Gi, pods: 20}}
 """
 
 OWN = """
-    from wavetank.own import always
+    from wavetank import always
 
     @always("kube", source="our rules")
     def nobody_writes_notes(plane):

@@ -17,7 +17,7 @@ pytestmark = pytest.mark.slow
 QUICKLY = ("--seeds", "2", "--steps", "3000", "--no-shrink")
 
 TOO_STRICT = '''
-from wavetank.own import always
+from wavetank import always
 
 @always("raft", source="a misunderstanding")
 def nobody_stands(group):

@@ -9,7 +9,6 @@ from importlib import import_module
 from pathlib import Path
 
 from wavetank import invariants
-from wavetank.core.support.add_ons import LABORATORY, is_installed
 from wavetank.core.support.added_invariants import added_files
 from wavetank.invariants.invariant import Invariant, guarantee_module_name
 
@@ -20,13 +19,11 @@ _BUILT_IN_PACKAGE_PREFIX = "wavetank.invariants."
 def invariant_modules(name: str) -> tuple[str, ...]:
     """Return every module in and below the built-in invariant package ``name``, sorted.
 
-    Its reference checks follow, if they are installed. Any other name, such as a user's module, is
-    returned alone.
+    Its reference checks follow. Any other name, such as a user's module, is returned alone.
     """
     if not name.startswith(_BUILT_IN_PACKAGE_PREFIX):
         return (name,)
-    has_checks = is_installed(LABORATORY)
-    checks = modules_below(f"{_BUILT_IN_PACKAGE_PREFIX}reference") if has_checks else ()
+    checks = modules_below(f"{_BUILT_IN_PACKAGE_PREFIX}reference")
     mirrored = (each for each in checks if f"{guarantee_module_name(each)}.".startswith(f"{name}."))
     added = added_files().values()
     return tuple(each for each in (name, *modules_below(name), *mirrored) if each not in added)

@@ -1,6 +1,6 @@
 from collections.abc import Iterator
 
-from wavetank.own import always
+from wavetank import always
 
 
 @always("kube", source="me")

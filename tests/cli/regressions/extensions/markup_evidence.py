@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from wavetank.own import RaftGroup, always
+from wavetank import RaftGroup, always
 
 
 @always("raft", source="me")

@@ -1,25 +1,20 @@
 """The add-ons, and their interfaces to the core. Every module that is not listed here is core.
 
 The core imports only the names that an add-on offers, and only inside a function or for
-annotations. If the add-on is missing, the finder in ``compat/imports.py`` makes that import raise
-:class:`MissingAddOn`. The core discovers reference checks and defects by folder.
+annotations. It discovers reference checks and defects by folder.
 
-The import contract (``selftest/boundary.py``) and the test of a copy without the add-ons both read
-this table. Module names in it omit ``wavetank.``.
+The import contract (``boundary.py``) reads this table. Module names in it omit ``wavetank.``.
 """
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 from fnmatch import fnmatchcase
-from pathlib import Path
 from typing import NamedTuple
-
-from wavetank.core.support.errors import BadInput
 
 
 class AddOn(NamedTuple):
-    """A part of wavetank without which the core runs.
+    """A part of wavetank that the core imports only when a feature needs it.
 
     - ``modules``: patterns for its modules and packages. The first is its main folder.
     - ``uses``: the packages that it may import, of the core and of the add-ons listed before it.
@@ -112,10 +107,6 @@ _CORE_EXCEPTIONS = "search.explore.bounds search.explore.space"
 """Core modules that a pattern above matches. Every hunt parses its settings with them."""
 
 
-class MissingAddOn(BadInput, ModuleNotFoundError):
-    """The add-on of a requested feature is not in this copy of wavetank."""
-
-
 def is_among(module: str, patterns: str) -> bool:
     """Return whether one of the patterns matches a module, or a package that contains it."""
     return any(fnmatchcase(f"{module}.", f"wavetank.{each}.*") for each in patterns.split())
@@ -125,18 +116,3 @@ def add_on_of(module: str) -> AddOn | None:
     """Return the add-on that a module belongs to, or None for the core."""
     candidates = () if is_among(module, _CORE_EXCEPTIONS) else ADD_ONS
     return next((each for each in candidates if is_among(module, each.modules)), None)
-
-
-def is_installed(add_on: AddOn) -> bool:
-    """Return whether this copy of wavetank has the add-on."""
-    folders = add_on.modules.split()[0].split(".")
-    return Path(Path(__file__).parents[2], *folders, "__init__.py").is_file()
-
-
-def require_add_on(add_on: AddOn | None, feature: str) -> None:
-    """Raise :class:`MissingAddOn` unless the add-on is installed. None stands for the core."""
-    if add_on is not None and not is_installed(add_on):
-        raise MissingAddOn(
-            f"{feature} is in the add-on '{add_on.name}', which this copy of wavetank lacks; "
-            "install the complete package"
-        )

@@ -7,7 +7,7 @@ import pytest
 from grimp import ImportGraph, build_graph
 
 from tests.conventions.sources import TEXTS
-from wavetank.core.support.add_ons import ADD_ONS, add_on_of, is_among
+from wavetank.selftest.add_ons import ADD_ONS, add_on_of, is_among
 from wavetank.selftest.boundary import boundary_violations
 
 MODULES = [
@@ -40,7 +40,6 @@ def test_an_add_on_has_what_it_offers(add_on):
         ("plugin.plugin", "programs.serve.cluster", True, True),
         ("cli.replay", "cli.operator_process", False, False),
         ("cli.hunt", "search.explore.bounds", False, True),
-        ("compat.first_release.check", "checks.runner", False, True),
         ("checks.runner", "engine.questions", False, True),
         ("checks.runner", "stateful.base", True, False),
         ("checks.runner", "invariants.reference.apps", False, False),
