@@ -387,18 +387,17 @@ def stored_program_name(program: str) -> str:
     return STORED_NAMES.get(name, name) if _is_built_in(module) else name
 
 
-@cache
 def stored_field_name(cls: type, name: str) -> str:
     """Return the name under which a field of a class is stored."""
     return _renamed_fields(cls).get(name, name)
 
 
-@cache
 def present_field_name(cls: type, stored: str) -> str:
     """Return the name of the field of a class that is stored under this name."""
     return next((name for name, each in _renamed_fields(cls).items() if each == stored), stored)
 
 
+@cache
 def _renamed_fields(cls: type) -> dict[str, str]:
     bases = (each.__name__ for each in cls.__mro__ if _is_built_in(each.__module__))
     return {name: stored for each in bases for name, stored in STORED_FIELDS.get(each, {}).items()}

@@ -80,7 +80,7 @@ def test_only_the_command_line_prints() -> None:
     assert not found
 
 
-def test_only_the_former_backend_imports_hypothesis_internals() -> None:
+def test_no_module_imports_hypothesis_internals() -> None:
     users = {
         name
         for name in TEXTS

@@ -367,7 +367,7 @@ from hypothesis.stateful import invariant
 from wavetank.search.timelines.search import TimelineSearch
 from wavetank.stateful import KubeMachine
 from wavetank.stateful.phases import parallel_timelines
-from wavetank.stateful.support import progress
+from wavetank.engine import progress
 from wavetank.stateful.workers import dask
 
 parallel_timelines.SECONDS_BEFORE_WORKERS = progress.SECONDS_BEFORE_PROGRESS = 0

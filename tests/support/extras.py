@@ -53,6 +53,8 @@ def skip_if_package_is_missing(node, call, report):
 @pytest.hookimpl(wrapper=True)
 def pytest_make_collect_report(collector):
     report = yield
+    if not hasattr(report, "call"):  # --last-failed has skipped the file
+        return report
     return skip_if_package_is_missing(collector, report.call, report)
 
 

@@ -22,8 +22,8 @@ ENVIRONMENT = {**os.environ, "PYTHONPATH": str(ROOT)}
 KILLED_PARENT = """
 import os, signal
 from wavetank.programs.processes.launcher import Process
-from wavetank.core.support.watchdog import watched_folder
-with watched_folder("wavetank-test-") as folder:
+from wavetank.core.support.watchdog import guarded_temp_folder
+with guarded_temp_folder("wavetank-test-") as folder:
     with Process("sleep", ["sleep", "600"], folder / "log", stdout=None):
         print(folder, flush=True)
         os.kill(os.getpid(), signal.SIGKILL)
