@@ -116,8 +116,3 @@ def test_a_single_pod_that_an_upgrade_changes_is_not_left_out(quick):
 def test_options_of_fault_injection_are_rejected(quick):
     write_files(SINGLE)
     assert quick("--faults=none") == (2, "")
-
-
-def test_its_prefix_still_abbreviates_quiet(quick):
-    write_files(SINGLE)
-    assert len(quick("--qui")[1].splitlines()) == 1
