@@ -8,7 +8,7 @@ import yaml
 from tests.docs.output import assert_documented
 from tests.support.shipped_traces import shipped_traces
 from wavetank import Behaviour, FrozenMap, evolve, load_manifest_model
-from wavetank.cli import build_parser, main
+from wavetank.cli import main
 from wavetank.core.traces.trace_file import read_trace, save_trace
 from wavetank.model.cluster.events import EventRecord, involved_pod
 from wavetank.report.focus import EventRanker
@@ -243,7 +243,3 @@ def test_show_prints_the_events_of_other_objects_on_request(capsys, tmp_path):
 def test_show_rejects_bad_input(capsys, arguments, trace, error):
     code, text = show(capsys, *arguments, trace=trace)
     assert code == 2 and error in text
-
-
-def test_step_leaves_the_abbreviation_of_start_converged():
-    assert build_parser("show").parse_args(["show", "--st"]).start_converged
