@@ -7,7 +7,6 @@ import pytest
 from tests.checks.shared_simulations import shared_simulations as shared_simulations
 from wavetank.checks.entry_point import check
 from wavetank.checks.hunt_options import HuntOptions
-from wavetank.compat.faults import parse_faults
 from wavetank.core.variants.restrictions import Restrictions
 
 pytestmark = pytest.mark.slow
@@ -50,19 +49,6 @@ def manifest(tmp_path) -> str:
     path = tmp_path / "web.yaml"
     path.write_text(WEB)
     return str(path)
-
-
-def test_faults_alone_make_the_same_runs_in_either_option(manifest) -> None:
-    old, new = (
-        check([manifest], budget="200", seed=3, conditions=options, questions=False)
-        for options in (
-            HuntOptions(faults=parse_faults("crash node=2")),
-            HuntOptions(restrictions=Restrictions(faults={"crash_node": 2})),
-        )
-    )
-    assert new.config.timely_heartbeats
-    assert new.config == old.config
-    assert (new.result.episodes, new.result.steps) == (old.result.episodes, old.result.steps)
 
 
 @pytest.mark.parametrize("other", [{"start_converged": True}, {"user_operations": ["rollout"]}])

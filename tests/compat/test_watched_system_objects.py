@@ -14,7 +14,7 @@ from wavetank import (
     ghost,
 )
 from wavetank.cli import main
-from wavetank.core.models import custom_controllers
+from wavetank.core.models import all_custom_controllers
 from wavetank.plugin.simulations import SimulationFactory
 from wavetank.stateful import KubeMachine
 from wavetank.stateful.options.named_parts import names_in_code
@@ -105,8 +105,8 @@ def test_controllers_from_one_line_all_count(tank_simulation, manifests):
 def test_a_hunt_checks_each_controller_from_one_line(capsys):
     for name, kind in ("idle", "Backup.example.com"), ("busy", "Service"):
         add_controller(controller(name, kind, create_secret, owns=(Secret,)))
-    assert [each.name for each in custom_controllers().values()] == ["idle", "busy"]
-    assert main(["hunt", "--model", "kube", "--budget", "1", "--jobs", "1"]) == 2
+    assert [each.name for each in all_custom_controllers()] == ["idle", "busy"]
+    assert main(["hunt", "--model", "kube", "--steps", "1", "--jobs", "1"]) == 2
     assert "idle reconciles Backup.example.com objects" in capsys.readouterr().err
 
 

@@ -286,10 +286,12 @@ add_harmless_change(
         "controllers.deployment:_sync_deployment",
         "    recreates = ",
         (
-            "    from wavetank.model.controllers.replica_set import is_active, compute_replica_set_status\n"
+            "    from wavetank.model.controllers.replica_set import is_active\n"
+            "    from wavetank.model.controllers.replica_set import compute_replica_set_status\n"
             "    def counted(rs):\n"
             "        pods = list(filter(is_active, view.managed_by(Pod, rs.metadata.uid)))\n"
-            "        available = compute_replica_set_status(rs, pods, view.now).available_replicas\n"
+            "        status = compute_replica_set_status(rs, pods, view.now)\n"
+            "        available = status.available_replicas\n"
             "        return evolve(_replica_set_size(rs), available=min(available, "
             "rs.spec.replicas))\n"
             "    rollout = RolloutReplicaSets.of(new and counted(new), map(counted, "

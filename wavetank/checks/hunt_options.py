@@ -10,10 +10,7 @@ from attrs import evolve, frozen
 
 from wavetank.core.support.errors import BadInput
 from wavetank.core.variants.restrictions import UNRESTRICTED, Restrictions
-from wavetank.model.cluster.config import DEFAULT_FAULTS, KubeConfig
-from wavetank.model.frozen_map import FrozenMap
-
-NO_FAULTS: FrozenMap[str, int] = FrozenMap(dict.fromkeys(DEFAULT_FAULTS, 0))
+from wavetank.model.cluster.config import KubeConfig
 
 DEFAULT_HUNT_STEPS = 40
 """The default budget of the hunt. With built-in invariants alone, it rarely finds anything."""
@@ -37,13 +34,11 @@ MAX_USER_OPERATIONS = 1_000
 class HuntOptions:
     """Overrides of the hunt's configuration. None keeps the default.
 
-    - ``faults``: the maximum occurrences of each fault in a run, by name.
     - ``max_user_operations``: the maximum number of user operations in a run.
     - ``restrictions``: limits on the hunt, which is then the only place where the user's own
       invariants are checked.
     """
 
-    faults: FrozenMap[str, int] | None = None
     max_user_operations: int | None = None
     restrictions: Restrictions = UNRESTRICTED
 
@@ -57,14 +52,9 @@ class HuntOptions:
 
     def of(self, config: KubeConfig) -> KubeConfig:
         """Return the configuration with these overrides."""
-        return evolve(
-            config,
-            faults=config.faults if self.faults is None else self.faults,
-            timely_heartbeats=config.timely_heartbeats or self.faults is not None,
-            max_user_operations=config.max_user_operations
-            if self.max_user_operations is None
-            else self.max_user_operations,
-        )
+        if self.max_user_operations is None:
+            return config
+        return evolve(config, max_user_operations=self.max_user_operations)
 
 
 DEFAULT_HUNT_OPTIONS = HuntOptions()

@@ -9,7 +9,6 @@ import pytest
 from attrs import evolve
 
 from tests.model.controllers.conftest import ControllerDriver, success_response
-from wavetank.compat.invariant_calls import preemption_does_not_cascade, preemption_respects_pdbs
 from wavetank.invariants.evaluation import run_monitor_step
 from wavetank.invariants.reference.scheduler.preemption import (
     preemption_picks_lowest_cost_node,
@@ -107,11 +106,6 @@ WRONG: list[tuple[Any, dict[str, Any], str]] = [
         {"node": "n2", "victims": ("default/guarded",)},
         "preempting on node n1 is cheaper",
     ),
-    (
-        preemption_respects_pdbs,
-        {"node": "n2", "victims": ("default/guarded",)},
-        "PodDisruptionBudget default/guarded (disruptionsAllowed=0)",
-    ),
 ]
 
 
@@ -165,6 +159,3 @@ def test_preemption_cascade_without_falling_priority_is_reported() -> None:
     assert sentences == []
     run_monitor_step(preemption_chain_bounded_by_priority_levels(so_far, back), sentences)
     assert "this is preemption 2 in a chain" in "; ".join(sentences)
-    sentences = []
-    run_monitor_step(preemption_does_not_cascade(so_far, back), sentences)
-    assert "is itself the replacement of a preempted pod" in "; ".join(sentences)
