@@ -75,8 +75,8 @@ NO_VARIATION = """
 """
 
 ONLY_SINGLES = """
+from wavetank.engine import reduction
 from wavetank.search.timelines.search import STAGE_SHARES
-from wavetank.stateful.phases import reduction
 
 # The step limits are proportional to the settings, which are cut to one random step here.
 usual = TestApp.settings.max_examples * TestApp.settings.stateful_step_count
