@@ -31,6 +31,8 @@ from traceback import extract_tb, walk_tb
 from types import CodeType
 from typing import Any, ParamSpec, TypeVar
 
+from wavetank.model.api.condition_status import TruthErrorGuard
+
 P = ParamSpec("P")
 R = TypeVar("R")
 
@@ -158,7 +160,8 @@ def wrap_with_validation(
     def check(*arguments: Any) -> Generator[str, None, Any]:
         nonlocal may_assert
         try:
-            result = function(*arguments)
+            with TruthErrorGuard():
+                result = function(*arguments)
             if not isinstance(result, Generator):
                 if result is None or is_monitor:
                     # Not at the declaration, because a helper may be defined below it.
@@ -187,7 +190,8 @@ def wrap_with_validation(
         messages = iter(result)
         while True:
             try:
-                message = next(messages)
+                with TruthErrorGuard():
+                    message = next(messages)
             except StopIteration as end:
                 return end.value
             frame = getattr(result, "gi_frame", None)

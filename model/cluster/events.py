@@ -212,9 +212,11 @@ def _replica_set_events(event: ApiEvent) -> EventRecords:
 def _job_events(event: ApiEvent) -> EventRecords:
     yield from _dependent_events(event)
     job, component = _involved_object(event.obj), "job-controller"
-    if _changed_condition(event, "Complete"):
+    complete = _changed_condition(event, "Complete")
+    if complete is not None and complete.status == "True":
         yield EventRecord(job, component, NORMAL, "Completed", "Job completed")
-    if failed := _changed_condition(event, "Failed"):
+    failed = _changed_condition(event, "Failed")
+    if failed is not None and failed.status == "True":
         yield EventRecord(job, component, WARNING, failed.reason, failed.message)
     if (suspended := _changed_condition(event, "Suspended")) is not None:
         reason = "Suspended" if suspended.status == "True" else "Resumed"
@@ -325,7 +327,11 @@ def _pod_events(event: ApiEvent) -> EventRecords:
     if scheduled is not None and scheduled.status == "False":
         yield EventRecord(subject, scheduler, WARNING, "FailedScheduling", scheduled.message)
     disrupted = _changed_condition(event, "DisruptionTarget")
-    is_shut_down = disrupted and disrupted.message == NODE_SHUTDOWN_MESSAGE  # it is no eviction
+    is_shut_down = (  # it is no eviction
+        disrupted is not None
+        and disrupted.status == "True"
+        and disrupted.message == NODE_SHUTDOWN_MESSAGE
+    )
     if disrupted is not None and disrupted.reason in _DISRUPTION_EVENTS and not is_shut_down:
         message = disrupted.message or pod.status.rest.get("message", disrupted.reason)
         if disrupted.reason == "DeletionByTaintManager":

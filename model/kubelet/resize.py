@@ -8,6 +8,7 @@ Not modelled: the restart that a ``resizePolicy`` asks for, and the order of def
 
 from __future__ import annotations
 
+from wavetank.model.api.condition_status import is_condition_true
 from wavetank.model.api.container_status import ContainerStatus
 from wavetank.model.api.meta import Condition, condition
 from wavetank.model.api.pod import Pod, PodStatus
@@ -35,9 +36,11 @@ def attempt_resize(machine: Machine, pod: Pod, sandbox: Sandbox) -> Sandbox:
     show a pending resize that the user has withdrawn meanwhile.
     """
     desired = desired_resources(pod.spec)
-    was_resized = sandbox.resize or condition(pod.status.conditions, RESIZE_PENDING)
-    if sandbox.uid in machine.allocations:
-        was_resized = was_resized or RESIZE_COMPLETED
+    was_resized = (
+        bool(sandbox.resize)
+        or is_condition_true(pod.status.conditions, RESIZE_PENDING)
+        or sandbox.uid in machine.allocations
+    )
     if not sandbox.allocated or (desired == sandbox.allocated and not was_resized):
         return sandbox
     requests, allocatable = effective_requests(pod.spec), machine.node.status.allocatable

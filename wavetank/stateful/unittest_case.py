@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 from hypothesis import HealthCheck, settings
 from hypothesis.stateful import RuleBasedStateMachine
 
+from wavetank.stateful.options.machine_options import read_option
 from wavetank.stateful.phases.shrinking import without_shrinking
 from wavetank.stateful.support.machine_settings import for_machine
 
@@ -37,9 +38,9 @@ def _default_settings(machine: MachineClass) -> settings:
     stock = settings.get_profile("default")
     ours = without_shrinking(settings(deadline=None, suppress_health_check=list(HealthCheck)))
     if ours.max_examples == stock.max_examples:
-        ours = settings(ours, max_examples=machine.default_examples)
+        ours = settings(ours, max_examples=read_option(machine, "default_examples"))
     if ours.stateful_step_count == stock.stateful_step_count:
-        ours = settings(ours, stateful_step_count=machine.default_rules)
+        ours = settings(ours, stateful_step_count=read_option(machine, "default_rules"))
     return ours
 
 

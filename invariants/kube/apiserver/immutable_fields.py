@@ -67,7 +67,9 @@ def immutable_fields_never_change(
 
 
 def _is_suspended_or_resumed(event: ApiEvent) -> bool:
-    return bool(event.obj.spec.suspend or find_true_condition(event.before.status, "Suspended"))
+    return bool(
+        event.obj.spec.suspend or find_true_condition(event.before.status, "Suspended") is not None
+    )
 
 
 def _growing_indexes_rule(name: str) -> FieldRules:

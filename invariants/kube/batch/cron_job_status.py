@@ -100,7 +100,7 @@ def cronjob_forbid_policy_prevents_concurrent_jobs(
             if (
                 not is_controlled_by(job, cron)
                 or is_deleting(job)
-                or terminal_condition(job.status)
+                or terminal_condition(job.status) is not None
             ):
                 continue
             # One entry for each version of the CronJob that the controller can have seen.
@@ -183,7 +183,7 @@ def cronjob_active_list_drops_finished_and_deleted_jobs(plane: ControlPlane) -> 
             key = f"{listed.namespace}/{listed.name}"
             job = plane.object(Job.kind, key)
             is_same = job and job.metadata.uid == listed.uid and is_controlled_by(job, cron)
-            if job is None or (is_same and terminal_condition(job.status)):
+            if job is None or (is_same and terminal_condition(job.status) is not None):
                 state = "was deleted" if job is None else "has finished"
                 yield with_subject(
                     key, f"CronJob {key_of(cron)} lists Job {key} as active, but it {state}"

@@ -183,8 +183,14 @@ def job_finishes_only_when_its_criteria_are_met(
         if was_edited(edits, event.uid, *COUNT_FIELDS):
             continue
         job, spec, old_status = event.obj, event.obj.spec, event.before.status
-        outcome = interim_condition(job.status) or terminal_condition(job.status)
-        if outcome is None or interim_condition(old_status) or terminal_condition(old_status):
+        outcome = interim_condition(job.status)
+        if outcome is None:
+            outcome = terminal_condition(job.status)
+        if (
+            outcome is None
+            or interim_condition(old_status) is not None
+            or terminal_condition(old_status) is not None
+        ):
             continue
         description = f"{event.sentence()}: it has the condition {outcome.type} ({outcome.reason})"
         if outcome.type in ("SuccessCriteriaMet", "Complete") and outcome.reason != "SuccessPolicy":

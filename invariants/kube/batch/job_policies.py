@@ -69,7 +69,7 @@ def job_fails_on_backoff_limit_or_deadline(plane: ControlPlane) -> Iterator[str]
         if spec.suspend or is_deleting(job) or spec.parallelism == 0:
             continue
         if (
-            terminal_condition(job.status)
+            terminal_condition(job.status) is not None
             or is_managed_externally(job)
             or is_owned_by_cron_job(job)
         ):

@@ -60,10 +60,12 @@ def job_succeeded_and_failed_never_decrease(
             if new < old and not (outcome == "succeeded" and was_scaled_down):
                 yield f"the {outcome} count of {name} decreased from {old} to {new}"
         terminal_types = [
-            type for type in ("Complete", "Failed") if find_true_condition(new_status, type)
+            type
+            for type in ("Complete", "Failed")
+            if find_true_condition(new_status, type) is not None
         ]
         if len(terminal_types) > 1:
             yield f"{name} has both the Complete and the Failed condition"
         for type in ("Complete", "Failed"):
-            if find_true_condition(old_status, type) and type not in terminal_types:
+            if find_true_condition(old_status, type) is not None and type not in terminal_types:
                 yield f"{name} lost its {type} condition, which is final"

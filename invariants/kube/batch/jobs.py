@@ -77,8 +77,10 @@ def job_leaves_no_finalizers_or_expired_jobs(
                 f"ttlSecondsAfterFinished={job.spec.ttl_seconds_after_finished} has expired"
             )
         is_suspended = find_true_condition(job.status, "Suspended") is not None
-        is_unfinished = not is_managed_externally(job) and not (
-            terminal_condition(job.status) or interim_condition(job.status)
+        is_unfinished = (
+            not is_managed_externally(job)
+            and terminal_condition(job.status) is None
+            and interim_condition(job.status) is None
         )
         if is_unfinished and (
             is_suspended != job.spec.suspend or (is_suspended and job.status.active)
@@ -124,7 +126,9 @@ def job_finishes_when_containers_succeed(
     pods = plane.objects(Pod.kind)
     for job in (each for each in plane.objects(Job.kind) if not is_managed_externally(each)):
         owned = [pod for pod in pods if is_controlled_by(pod, job)]
-        if any(find_true_condition(job.status, type) for type in ("Complete", "Failed")):
+        if any(
+            find_true_condition(job.status, type) is not None for type in ("Complete", "Failed")
+        ):
             # Anomaly T21: a pod that the controller first sees after its Job finished keeps its
             # finalizer.
             has_late_pod = key_of(job) in keys_stalled_by("T21", asleep)
@@ -186,4 +190,8 @@ def _can_complete(plane: ControlPlane, job: Job) -> bool:
 def job_finished(store: Store) -> bool:
     """A Job is complete or has failed."""
     jobs = (kv.value for kv in store.range(store_prefix(Job.kind)))
-    return any(find_true_condition(job.status, t) for job in jobs for t in ("Complete", "Failed"))
+    return any(
+        find_true_condition(job.status, t) is not None
+        for job in jobs
+        for t in ("Complete", "Failed")
+    )

@@ -161,7 +161,7 @@ def _reason_to_finish(job: Job, pods: list[Pod], now: int) -> str:
     deadline, failed = spec.active_deadline_seconds, jobs.parse_indexes(status.failed_indexes)
     is_timed = deadline is not None and status.start_time is not None and not spec.suspend
     reasons = {
-        "its outcome is decided": jobs.interim_condition(status),
+        "its outcome is decided": jobs.interim_condition(status) is not None,
         "it has exceeded backoffLimit": status.failed > spec.backoff_limit,
         "its deadline has passed": is_timed and now > (status.start_time or 0) + (deadline or 0),
         "it has all its completions": spec.completions and status.succeeded >= spec.completions,
@@ -190,7 +190,7 @@ def job_status_converges(plane: ControlPlane, asleep: MissedKeys) -> Iterator[st
     for job, pods in _synced_workloads(plane, JOB_CONTROLLER, asleep):
         if jobs.is_managed_externally(job) or jobs.is_owned_by_cron_job(job):
             continue
-        if jobs.terminal_condition(job.status):
+        if jobs.terminal_condition(job.status) is not None:
             yield from _find_wrong_status_counts(job, {"active": 0, "ready": 0})
             continue
         active = list(filter(is_active, pods))
@@ -213,7 +213,7 @@ def _pods_using_parallelism(write: ControllerWrite, job: Job) -> list[Pod]:
 
 def _surplus_pod_reason(write: ControllerWrite, job: Job) -> str:
     pods, index = _pods_using_parallelism(write, job), jobs.completion_index(write.seen.obj)
-    if job.spec.suspend or jobs.terminal_condition(job.status):
+    if job.spec.suspend or jobs.terminal_condition(job.status) is not None:
         return "is suspended or has finished"
     if len(pods) >= (1 if job.spec.parallelism is None else job.spec.parallelism):
         return "already has as many pods as its parallelism allows"

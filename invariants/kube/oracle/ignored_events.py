@@ -214,7 +214,12 @@ def _job_stall_causes(plane: ControlPlane, name: str, event: WatchEvent) -> Stal
     elif has_tracking_finalizer(obj) and not is_deleting(obj) and (owner := controller_of(obj)):
         is_new = old is None or not has_tracking_finalizer(old) or controller_of(old) != owner
         job = last_delivered(plane, name, "Job", f"{obj.metadata.namespace}/{owner.name}")
-        if is_new and job and is_controlled_by(obj, job) and terminal_condition(job.status):
+        if (
+            is_new
+            and job
+            and is_controlled_by(obj, job)
+            and terminal_condition(job.status) is not None
+        ):
             yield "T21", key_of(job), True
 
 

@@ -35,16 +35,20 @@ def find_true_condition(status: JobStatus, type: str) -> Condition | None:
     return next((c for c in status.conditions if (c.type, c.status) == (type, "True")), None)
 
 
+def first_true_condition(status: JobStatus, *types: str) -> Condition | None:
+    """Return the Job condition of the first of these types whose status is True, else None."""
+    found = (find_true_condition(status, type) for type in types)
+    return next((each for each in found if each is not None), None)
+
+
 def terminal_condition(status: JobStatus) -> Condition | None:
     """Return the Complete or Failed condition, or None if the Job has not finished."""
-    return find_true_condition(status, "Complete") or find_true_condition(status, "Failed")
+    return first_true_condition(status, "Complete", "Failed")
 
 
 def interim_condition(status: JobStatus) -> Condition | None:
     """Return the SuccessCriteriaMet or FailureTarget condition, or None."""
-    return find_true_condition(status, "SuccessCriteriaMet") or find_true_condition(
-        status, "FailureTarget"
-    )
+    return first_true_condition(status, "SuccessCriteriaMet", "FailureTarget")
 
 
 def expiry_time(job: Job) -> int | None:

@@ -127,7 +127,8 @@ def hpa_is_enqueued_and_keeps_scaling_history(
     match observed:
         case [Answered() as answer, Asked(request=UpdateStatus(obj=scaler))]:
             able = condition(scaler.status.conditions, "AbleToScale")
-            if able and able.status == "True" and scaler.metadata.uid not in process.memory:
+            is_able = able is not None and able.status == "True"
+            if is_able and scaler.metadata.uid not in process.memory:
                 yield f"{answer.sentence()}, but records no scaling history"
 
 

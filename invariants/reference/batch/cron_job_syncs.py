@@ -196,7 +196,9 @@ def cronjob_sync_updates_status(
     if listed != sorted(expected):
         yield f"the sync of {name} leaves status.active={listed}; expected {sorted(expected)}"
     completion_times = [
-        job.status.completion_time for job in jobs if find_true_condition(job.status, "Complete")
+        job.status.completion_time
+        for job in jobs
+        if find_true_condition(job.status, "Complete") is not None
     ]
     last_success = max(
         filter(None, (cron.status.last_successful_time, *completion_times)), default=None
@@ -220,8 +222,8 @@ def _jobs_over_history_limit(sync: ControllerSync, cron: CronJob) -> set[str]:
         reverse=True,
     )
     spec = cron.spec
-    complete = [job for job in jobs if find_true_condition(job.status, "Complete")]
-    failed = [job for job in jobs if find_true_condition(job.status, "Failed")]
+    complete = [job for job in jobs if find_true_condition(job.status, "Complete") is not None]
+    failed = [job for job in jobs if find_true_condition(job.status, "Failed") is not None]
     prunable = (
         complete[spec.successful_jobs_history_limit :] + failed[spec.failed_jobs_history_limit :]
     )

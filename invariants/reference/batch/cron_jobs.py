@@ -104,7 +104,7 @@ def cronjob_forbid_prevents_concurrent_jobs(cron: CronJob, seen: Asked) -> Itera
     for job in seen.view.managed_by(Job, cron.metadata.uid):
         if job.metadata.uid not in active:
             continue
-        if not terminal_condition(job.status):
+        if terminal_condition(job.status) is None:
             yield (
                 f"{seen.sentence()}, although concurrencyPolicy is Forbid and Job {key_of(job)} "
                 "is still running"
@@ -148,7 +148,7 @@ def cronjob_replace_deletes_running_jobs_first(
                 or key_of(job) in gone
             ):
                 continue
-            if not terminal_condition(job.status):
+            if terminal_condition(job.status) is None:
                 yield (
                     f"{seen.sentence()} without first deleting the running Job {each.name}, "
                     "although concurrencyPolicy is Replace"
@@ -168,12 +168,12 @@ def cronjob_status_active_lists_running_jobs(
     jobs = {job.metadata.uid: job for job in seen.view.managed_by(Job, cron.metadata.uid)}
     for each in cron.status.active:
         job = jobs.get(each.uid)
-        if job is not None and terminal_condition(job.status):
+        if job is not None and terminal_condition(job.status) is not None:
             yield f"{seen.sentence()}: status.active lists Job {each.name}, which has finished"
     listed = {each.uid for each in cron.status.active}
     for each in cached.status.active:
         job = jobs.get(each.uid)
-        has_ended = job is None or terminal_condition(job.status)
+        has_ended = job is None or terminal_condition(job.status) is not None
         if not has_ended and each.uid not in listed and cron.spec.concurrency_policy != "Replace":
             yield f"{seen.sentence()}: status.active drops Job {each.name}, which is still running"
     completion_times = [job.status.completion_time or 0 for job in jobs.values()]
@@ -203,9 +203,11 @@ def cronjob_prunes_only_oldest_finished_jobs(job: Job, cron: CronJob, seen: Aske
     if not has_controller_uid(job, cron.metadata.uid):
         yield f"{seen.sentence()}, but the CronJob does not own that Job"
     for outcome in ("Complete", "Failed"):
-        if find_true_condition(job.status, outcome):
+        if find_true_condition(job.status, outcome) is not None:
             jobs = seen.view.managed_by(Job, cron.metadata.uid)
-            same_outcome = [each for each in jobs if find_true_condition(each.status, outcome)]
+            same_outcome = [
+                each for each in jobs if find_true_condition(each.status, outcome) is not None
+            ]
             younger = [each for each in same_outcome if _start_time(each) >= _start_time(job)]
             if len(younger) <= history_limit_of(cron, outcome):
                 yield (

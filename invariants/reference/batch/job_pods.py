@@ -235,12 +235,12 @@ def job_not_resynced_after_finishing(
         return finished
     entry = seen.process, job.metadata.uid
     if entry in finished:
-        if job.metadata.uid not in sync.memory or terminal_condition(job.status):
+        if job.metadata.uid not in sync.memory or terminal_condition(job.status) is not None:
             finished -= {entry}
         elif any(isinstance(request, Create | UpdateStatus) for request, _ in sync.calls):
             yield f"{seen.process} works on Job {sync.key}, which it has already marked finished"
     for request, response in sync.calls_of(UpdateStatus):
-        if response.ok and terminal_condition(request.obj.status):
+        if response.ok and terminal_condition(request.obj.status) is not None:
             finished |= {entry}
     return finished
 

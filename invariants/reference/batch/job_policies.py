@@ -48,7 +48,7 @@ TERMINAL_CONDITION_TYPES = {"FailureTarget": "Failed", "SuccessCriteriaMet": "Co
 
 def _applicable_outcomes(sync: JobSync) -> dict[tuple[str, str], str]:
     """Return an explanation of each (interim condition, reason) that applies."""
-    if decided := interim_condition(sync.job.status):
+    if (decided := interim_condition(sync.job.status)) is not None:
         return {(decided.type, decided.reason): "that is already decided"}
     if sync.failure_reasons:  # terminating policies take precedence over success
         return {("FailureTarget", reason): why for reason, why in sync.failure_reasons.items()}
@@ -73,7 +73,9 @@ def job_ends_exactly_when_policy_requires(sync: JobSync, seen: ReconcileRan) -> 
     """
     outcomes = _applicable_outcomes(sync)
     reported = [
-        c for type in TERMINAL_CONDITION_TYPES if (c := find_true_condition(sync.status, type))
+        c
+        for type in TERMINAL_CONDITION_TYPES
+        if (c := find_true_condition(sync.status, type)) is not None
     ]
     for each in reported:
         prefix = f"{sync.name} gets the condition {each.type} with reason {each.reason}"
@@ -185,7 +187,7 @@ def _remaining_backoffs(
     if raw_sync is None or job is None:
         return {}, streaks
     entry, memory = (event.process, job.metadata.uid), raw_sync.memory.get(job.metadata.uid)
-    if memory is None or terminal_condition(job.status):
+    if memory is None or terminal_condition(job.status) is not None:
         streaks = streaks.discard(entry)
     sync = finished_job_sync(syncs, event)
     if sync is None:

@@ -16,6 +16,7 @@ from wavetank.invariants.kube.oracle.jobs import (
     COUNT_FIELDS,
     JOB_DOCS,
     find_true_condition,
+    first_true_condition,
     has_tracking_finalizer,
     interim_condition,
     terminal_condition,
@@ -250,10 +251,10 @@ def job_complete_or_failed_condition_is_justified(
         spec, uid = job.spec, job.metadata.uid
         if was_edited(edits, uid, *COUNT_FIELDS):
             continue
-        if interim_condition(old_status) or terminal_condition(old_status):
+        if interim_condition(old_status) is not None or terminal_condition(old_status) is not None:
             continue
         complete, failed = (
-            find_true_condition(job.status, interim) or find_true_condition(job.status, terminal)
+            first_true_condition(job.status, interim, terminal)
             for interim, terminal in (
                 ("SuccessCriteriaMet", "Complete"),
                 ("FailureTarget", "Failed"),
@@ -339,7 +340,7 @@ def job_status_matches_cache(
             f"terminating={status.terminating}; expected active={expected[0]}, "
             f"ready={expected[1]}, terminating={expected[2]}"
         )
-    if terminal_condition(status) and any(expected):
+    if terminal_condition(status) is not None and any(expected):
         yield (
             f"{seen.sentence()}: the Job is marked finished while it still has active or "
             "terminating pods"

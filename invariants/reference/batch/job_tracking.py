@@ -244,7 +244,9 @@ def job_sync_skips_unmanaged_jobs_and_foreign_pods(
     It may remove the tracking finalizer from a pod whose Job is finished or gone.
     """
     view, job = sync.view, sync.view.get(Job, sync.key)
-    must_skip = job is None or is_managed_externally(job) or terminal_condition(job.status)
+    must_skip = (
+        job is None or is_managed_externally(job) or terminal_condition(job.status) is not None
+    )
     if must_skip and any(isinstance(r, Create | Delete | UpdateStatus) for r, _ in sync.calls):
         yield f"{seen.process} works on Job {sync.key}, which is finished or not its to manage"
     for request, _ in sync.calls_of(Update):

@@ -323,7 +323,7 @@ def _is_old_job_cleanup(sync: ControllerSync, job: Job, request: object) -> bool
 @memoize_last_call
 def _build_job_sync(sync: ControllerSync) -> JobSync | None:
     job = sync.view.get(Job, sync.key)
-    if job is None or terminal_condition(job.status) or is_managed_externally(job):
+    if job is None or terminal_condition(job.status) is not None or is_managed_externally(job):
         return None
     if getattr(sync.memory.get(job.metadata.uid), "has_ended", False):
         return None

@@ -10,7 +10,6 @@ from attrs import evolve
 
 from wavetank.core.support.brief import briefly, detail, with_brief
 from wavetank.core.support.errors import BadInput, errors_at
-from wavetank.core.support.input_warnings import report_warning
 from wavetank.core.variants.control_plane_flags import (
     flags_with_dumped_grace_period,
     with_dumped_timeouts,
@@ -90,13 +89,10 @@ def with_control_plane(
         _validate_routes(topology, cluster)
     hosts = len(topology.member_hosts)
     if has_raft and hosts and not _agrees(config.raft, "members", hosts):
-        conflict = (
+        raise BadInput(
             f"control_plane: etcd has {format_count(hosts, 'host')}, but "
             f"config has RaftConfig(members={config.raft.members}); leave that out"
         )
-        if members is not None:
-            raise BadInput(conflict)
-        report_warning(conflict)  # 0.6.0 accepted the default number, and used the hosts
     if not has_raft and (topology.member_hosts or topology.quota):
         raise BadInput(
             'control_plane: the etcd of this model never fails; use FullMachine, or etcd="external"'

@@ -24,7 +24,9 @@ def explain_failed_job(plane: ControlPlane, workload: Any) -> Iterator[Cause]:
     if not isinstance(job, Job):
         return
     conditions = job.status.conditions
-    failed = condition(conditions, "Failed") or condition(conditions, "FailureTarget")
+    failed = condition(conditions, "Failed")
+    if failed is None or failed.status != "True":
+        failed = condition(conditions, "FailureTarget")
     if failed is None or failed.status != "True":
         return
     text, field = f"{display_name(kind_and_key_of(job))} has failed: {failed.reason}", ""

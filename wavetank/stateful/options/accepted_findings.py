@@ -45,13 +45,11 @@ def load_accepted_outages(
             config = read_config(find_config(), FileTree(None, Confinement()), skip_bad_paths=True)
         except BadInput as error:
             warn_if_test_passes(machine, f"its accepted findings are not read: {error}")
-    elif isinstance(given, str | Path):
+    else:
         path = Path(option_path(machine, "accepted_findings", given))
         if not path.is_file():
             raise BadInput(f"accepted_findings: {given}: no such file")
         config = read_config(path, skip_bad_paths=True)
-    else:
-        raise BadInput(f"accepted_findings: expected True, False or a path, found {given!r:.60}")
     entries = (*config.accept, *annotated_acceptances(manifests))
     return AcceptedOutages(tuple(each for each in entries if not each.gate), config.namespace)
 

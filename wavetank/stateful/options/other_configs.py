@@ -30,12 +30,9 @@ _HARMLESS_TASKS = ("defragmentation", "members", "leader", "status")
 def check_walk_options(options: MachineOptions) -> None:
     """Raise ``BadInput`` if ``hunt_steps`` or ``vary_config`` is invalid."""
     steps = options.hunt_steps
-    if steps is not None and (type(steps) is not int or steps < 0):
+    if steps is not None and steps < 0:
         raise BadInput(f"hunt_steps={steps!r:.60}: expected None or a whole number, 0 or more")
-    varies = options.vary_config
-    if type(varies) is not bool:
-        raise BadInput(f"vary_config: expected True or False, found {varies!r:.60}")
-    if varies and options.config is not None:
+    if options.vary_config and options.config is not None:
         raise BadInput("vary_config: it replaces the configuration; remove it or config")
 
 

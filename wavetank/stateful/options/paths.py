@@ -7,12 +7,11 @@ from collections.abc import Iterable
 from functools import partial
 from itertools import takewhile
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from attrs import evolve
 
 from wavetank.core.support.bundled_files import resolve_bundled
-from wavetank.core.support.errors import BadInput
 from wavetank.core.support.platforms import with_slashes
 from wavetank.manifests.files import parse_values_files
 from wavetank.manifests.repository import ReadOptions
@@ -34,11 +33,11 @@ def option_path(machine: MachineClass, option: str, name: str | Path) -> str:
     return _find(name, _folders_of(next(e for e in machine.__mro__ if option in vars(e))))
 
 
-def values_files(machine: MachineClass, values: Any) -> tuple[tuple[str, str], ...]:
+def values_files(
+    machine: MachineClass, values: str | Path | Iterable[str | Path]
+) -> tuple[tuple[str, str], ...]:
     """Return the option ``values`` as pairs of a chart ("" for all) and a file."""
-    entries = values if isinstance(values, list | tuple) else [values]
-    if not all(isinstance(each, str | Path) for each in entries):
-        raise BadInput(f'values: expected files, as in ["values-prod.yaml"], found {values!r:.60}')
+    entries = [values] if isinstance(values, str | Path) else list(values)
     return tuple(parse_values_files(entries, "values:", partial(option_path, machine, "values")))
 
 

@@ -8,12 +8,11 @@ from contextlib import AbstractContextManager
 from typing import TYPE_CHECKING
 
 from wavetank.core.support.brief import detail
-from wavetank.core.support.errors import BadInput
 from wavetank.invariants.feasibility.z3_checks import Z3Check, recording_questions
 from wavetank.stateful.options.machine_options import MachineOptions
 
 if TYPE_CHECKING:
-    from wavetank.stateful.base import MachineClass
+    pass
 
 NO_QUESTIONS = (
     "confirm_with_z3 had no effect, because no placement question was asked; "
@@ -21,16 +20,9 @@ NO_QUESTIONS = (
 )
 
 
-def watching_placements(
-    machine: MachineClass, options: MachineOptions
-) -> AbstractContextManager[None]:
+def watching_placements(options: MachineOptions) -> AbstractContextManager[None]:
     """Record the block's placement questions, and confirm their answers if the class wants it."""
-    option: object = options.confirm_with_z3
-    if not isinstance(option, bool):
-        raise BadInput(
-            f"{machine.__name__}: confirm_with_z3: expected True or False, found {option!r:.60}"
-        )
-    return recording_questions(confirm=option)
+    return recording_questions(confirm=options.confirm_with_z3)
 
 
 def describe_questions(questions: Mapping[str, Z3Check]) -> Iterator[str]:

@@ -30,7 +30,7 @@ def load_manifests_of(
     values = values_files(machine, options.values)
     reading = options.read_options
     excluded: object = getattr(reading, "exclude", None)
-    if not isinstance(reading, ReadOptions | None) or isinstance(excluded, str):
+    if isinstance(excluded, str):
         example = 'ReadOptions(namespace="prod", exclude=("docs",))'
         raise BadInput(f"read_options: expected a value such as {example}")
     notes: list[str] = []
@@ -46,9 +46,7 @@ def load_manifests_of(
 
 def reading_as(options: MachineOptions) -> AbstractContextManager[None]:
     """Within the block, all manifests are read with the machine's namespace, cluster and gates."""
-    reading = options.read_options
-    if not isinstance(reading, ReadOptions):
-        reading = ReadOptions()
+    reading = options.read_options or ReadOptions()
     api_versions = cast("tuple[str, ...]", options.api_versions)  # one text is accepted too
     own = ReadOptions(kube_version=options.kube_version, api_versions=api_versions).target_cluster
     return evolve(

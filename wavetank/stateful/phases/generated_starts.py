@@ -31,7 +31,7 @@ def _new_generator(machine: ModelMachine[Any]) -> RunStartGenerator:
     return RunStartGenerator(
         setup,
         setup.generates,
-        test.options.on_instance(machine).clusters,
+        test.options.clusters,
         partial(count_scenario, test, setup),
         partial(_fails_own_checks, machine) if test.definitions.invariants else None,
         test.options.hunt_steps,
