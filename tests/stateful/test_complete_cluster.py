@@ -72,7 +72,7 @@ def test_pods_and_nodes_have_the_fields_that_a_kubelet_reports(start, machine):
     assert "Scheduled" in {each.reason for each in cluster.state.objects("Event")}
 
 
-def test_false_conditions_are_falsy(start):
+def test_stored_conditions_have_no_truth_value(start):
     budget = {"minAvailable": 1, "selector": {"matchLabels": LABELS}}
     cluster = start(manifest("PodDisruptionBudget", version="policy/v1", spec=budget))
     assert cluster.kubectl.apply(workload(**NOWHERE))
@@ -83,8 +83,8 @@ def test_false_conditions_are_falsy(start):
     assert type(encode_object(pod)["status"]["conditions"][0]["status"]) is str
     (allowed,) = cluster.state.get("PodDisruptionBudget", "web").status.rest["conditions"]
     for each in (scheduled, scheduled.status, allowed["status"]):
-        with pytest.warns(FutureWarning, match="truth value of a condition"):
-            assert not each
+        with pytest.raises(TypeError, match="has no truth value"):
+            bool(each)
 
 
 def test_events_are_those_up_to_the_state_that_is_queried(start):

@@ -110,7 +110,7 @@ def test_no_node_boots_in_a_lost_zone(simulate_documents):
 @pytest.mark.parametrize(
     ("pools", "message"),
     [
-        ({"*": 5}, "expected a NodePool for each"),
+        ({"*": 5}, "expected a NodePool"),
         (pool(3, "pool=wbe"), "has no node to copy.*pool=web"),
         (pool(0), "starts with 1 node; raise max_nodes"),
     ],

@@ -283,7 +283,7 @@ def test_a_subclass_of_a_generated_machine_is_shrunk_too():
     ("options", "message"),
     [
         ({"faults": {"crash_nod": 1}}, "did you mean 'crash_node'"),
-        ({"faults": ["crash_node"]}, "expected a maximum for each fault"),
+        ({"faults": ["crash_node"]}, "faults: expected a dict"),
         ({"user_operations": ["rolout"]}, "did you mean 'rollout'"),
         (
             {"skip_invariants": ["replicaset_converge_to_desired_replicas"]},

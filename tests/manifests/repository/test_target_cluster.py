@@ -163,7 +163,7 @@ def test_a_machine_states_its_cluster(helm, options):
     assert sum("follows 1.36" in each for each in setup.notes) == 1
 
 
-def test_an_attribute_that_a_machine_reads_itself_is_no_option():
+def test_a_version_that_states_no_cluster_is_an_error_even_if_the_machine_reads_it():
     write({"node.yaml": NODE})
 
     class Own(KubeMachine):
@@ -171,7 +171,8 @@ def test_an_attribute_that_a_machine_reads_itself_is_no_option():
         kube_version = "stable"
         channel = kube_version.upper()
 
-    assert any("your own attribute" in each for each in load_machine_setup(Own).notes)
+    with pytest.raises(BadInput, match="Own: kube_version: expected a version"):
+        load_machine_setup(Own)
 
 
 FAILING_TEST = """

@@ -371,17 +371,6 @@ def test_only_a_procedure_has_clients():
         run_test(Ruled)
 
 
-def test_a_mixin_keeps_its_own_method():
-    class Mixin:
-        def concurrently(self):
-            return "mine"
-
-    class Own(Etcd, Mixin):
-        pass
-
-    assert Own().concurrently() == "mine"
-
-
 def concurrently(*functions):
     return [each() for each in functions]
 

@@ -259,7 +259,7 @@ def test_a_grace_period_of_40_seconds_ends_before_a_kubelet_leaves_a_silent_host
     )
     assert cluster.inject("crash_host", "cp2")
     assert 40 <= seconds_until(cluster, not_ready) <= 45
-    assert [bool(node.status.ready) for node in cluster.state.objects("Node")] == [
+    assert [node.status.ready == "True" for node in cluster.state.objects("Node")] == [
         True,
         False,
         True,

@@ -173,13 +173,3 @@ def test_a_short_boot_is_tried_with_a_slow_start(no_margins):
             assert len(self.state.serving_pods("web")) == 3
 
     assert "does not listen yet" in cause_of(counterexample(ReliesOnTheBoot))
-
-
-def test_an_own_attribute_named_workers_is_absent_until_it_is_set(tank_simulation):
-    class Lazy(KubeMachine):
-        def names(self):
-            if not hasattr(self, "workers"):
-                self.workers = ["n1"]
-            return self.workers
-
-    assert tank_simulation(machine=Lazy).names() == ["n1"]

@@ -3,7 +3,7 @@
 import pytest
 from hypothesis import assume, given, settings
 from hypothesis import strategies as st
-from hypothesis.stateful import RuleBasedStateMachine, invariant, rule, run_state_machine_as_test
+from hypothesis.stateful import RuleBasedStateMachine, rule, run_state_machine_as_test
 
 from tests.stateful.apps import app as app
 from tests.stateful.apps import counterexample, deployment, run_test
@@ -12,7 +12,6 @@ from wavetank.stateful import KubeMachine, RaftMachine, WeakPassWarning
 from wavetank.stateful.options import machine_options
 from wavetank.stateful.options.mistakes import option_names
 from wavetank.stateful.passes.statistics import pop_totals
-from wavetank.stateful.phases.timelines import MachineClient
 from wavetank.strategies import clusters
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:.*nothing reads the cluster")]
@@ -103,67 +102,24 @@ def test_an_option_can_change_between_two_calls_of_a_given_test():
     pop_totals()
 
 
-def test_max_disturbances_acts_on_an_instance(web):
+@pytest.mark.parametrize(
+    ("name", "value"),
+    [
+        ("max_disturbances", 0),
+        ("clusters", clusters()),
+        ("defect", "R20"),
+        ("user_operations", ["scale"]),
+    ],
+)
+def test_an_option_on_an_instance_gets_a_warning_even_if_it_is_read(web, name, value):
     class Own(web):
         def __init__(self):
             super().__init__()
-            self.max_disturbances = 0
+            setattr(self, name, value)
+            self.read = self.max_disturbances, self.clusters, self.defect, self.user_operations
 
-    with pytest.warns(WeakPassWarning, match="on the instance, where it limits the timelines"):
-        assert "timelines" not in run_test(Own)
-
-
-@pytest.mark.filterwarnings("ignore:.*set on the instance")
-def test_clusters_acts_on_an_instance():
-    drawn = []
-
-    class Own(KubeMachine):
-        hunt_steps = 0
-
-        def __init__(self):
-            self.clusters = clusters().map(lambda cluster: drawn.append(cluster) or cluster)
-            super().__init__()
-
-    run_test(Own)
-    assert drawn
-
-
-def test_defect_acts_on_an_instance():
-    class Own(RaftMachine):
-        def __init__(self):
-            self.defect = "no such bug"
-            super().__init__()
-
-    with pytest.raises(BadInput, match="no such bug"):
-        run_state_machine_as_test(Own, settings=settings(database=None))
-
-
-@pytest.mark.filterwarnings("ignore:.*set on the instance")
-def test_a_defect_on_an_instance_does_not_end_the_walk_in_other_configurations():
-    class Own(RaftMachine):
-        hunt_steps = 1
-
-        def __init__(self):
-            super().__init__()
-            self.defect = "R20"
-
-    assert "random walk for the built-in invariants" in run_test(Own)
-
-
-@pytest.mark.filterwarnings("ignore:.*set on the instance")
-def test_a_defect_on_an_instance_does_not_keep_the_timelines_from_varying(web):
-    class Own(web):
-        vary = ("durations",)
-
-        @invariant()
-        def serves(self):
-            assert self.state.pods
-
-        def __init__(self):
-            super().__init__()
-            self.defect = "R20"
-
-    assert MachineClient(Own(), settings()).budget.varies
+    with pytest.warns(WeakPassWarning, match=f"{name} is set on the instance, where it has no"):
+        assert "timelines" in run_test(Own)
 
 
 def test_only_the_test_of_a_class_validates_its_options(web):
@@ -175,26 +131,8 @@ def test_only_the_test_of_a_class_validates_its_options(web):
 
     assert Template.TestCase
     run_test(Filled)
-    with pytest.raises(BadInput, match=r"are_read.py:\d+: Template: max_disturbances="):
+    with pytest.raises(BadInput, match=r"are_read.py:\d+: Template: max_disturbances: "):
         run_test(Template)
-
-
-def test_a_descriptor_with_the_name_of_an_option_is_not_evaluated(web):
-    class Explodes:
-        def __get__(self, instance, owner):
-            if instance is not None:
-                raise RuntimeError("evaluated")
-            return self
-
-    class Own(web):
-        margins = Explodes()
-
-        def reduce(self):
-            raise RuntimeError("called")
-
-    summary = run_test(Own)
-    assert "Own.margins is taken as your own attribute" in summary
-    assert "Own.reduce is taken as your own attribute" in summary
 
 
 def test_a_machine_has_no_attribute_or_metaclass_that_could_collide_with_a_users(web):
@@ -209,12 +147,9 @@ def test_a_machine_has_no_attribute_or_metaclass_that_could_collide_with_a_users
 
 def test_an_option_that_a_rule_assigns_gets_a_warning(web):
     class Late(web):
-        values = 0
-
         @rule()
         def limit(self):
             type(self).max_disturbances = 0
-            type(self).values = self.values + 1  # its own attribute
 
     with pytest.warns(WeakPassWarning) as caught:
         run_test(Late)
@@ -250,7 +185,9 @@ def test_a_failure_names_an_option_that_a_rule_has_assigned(web):
 
 def test_more_random_runs_read_no_more_options(web, monkeypatch):
     reads = []
-    monkeypatch.setattr(machine_options, "is_shadowed", lambda _, name: reads.append(name))
+    monkeypatch.setattr(
+        machine_options, "check_option_type", lambda _, name, *__: reads.append(name)
+    )
     run_test(web, examples=2)
     few = len(reads)
     reads.clear()

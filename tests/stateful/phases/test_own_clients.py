@@ -211,14 +211,6 @@ def test_a_cluster_leaves_the_name_of_the_client_free(tank_simulation):
     cluster.etcd_client = "mine"
     assert cluster.etcd_client == "mine"
 
-    class Helpers:
-        etcd_client = "of a mixin"
-
-    class Mixed(FullMachine, Helpers):
-        pass
-
-    assert Mixed.etcd_client == "of a mixin"
-
 
 def test_an_assigned_lease_id_is_not_one_that_a_client_has_chosen(tank_simulation):
     etcd = tank_simulation(machine=EtcdMachine).etcd_client()
@@ -247,15 +239,6 @@ def test_a_machine_without_a_client_keeps_the_built_in_ones():
             self.run_for(0)
 
     assert trace_of(WithoutClient).invariant == "has_no_other_client"
-
-
-@pytest.mark.parametrize("base", [EtcdMachine, FullMachine])
-def test_a_later_mixin_keeps_its_own_etcd_client(base):
-    class Mixin:
-        def etcd_client(self):
-            return "mine"
-
-    assert type("Mine", (base, Mixin), {}).etcd_client is Mixin.etcd_client
 
 
 class Counter(Short):

@@ -10,7 +10,7 @@ from wavetank.core.support.errors import BadInput
 from wavetank.report.hunt_summary import format_hunt_coverage, hunt_coverage_to_json
 from wavetank.search import shipped_runs
 from wavetank.search.hunts.request import HuntRequest
-from wavetank.stateful import EtcdMachine, RaftMachine, WeakPassWarning
+from wavetank.stateful import EtcdMachine, RaftMachine
 from wavetank.stateful.passes.statistics import pop_totals
 
 pytestmark = pytest.mark.slow
@@ -116,11 +116,10 @@ def test_a_wrong_built_in_rules_is_reported():
         short(type("Wrong", (RaftMachine,), {"built_in_rules": "no"})).runTest()
 
 
-def test_a_class_without_a_rule_of_its_own_keeps_the_built_in_ones():
+def test_a_class_without_a_rule_of_its_own_needs_the_built_in_ones():
     case = short(type("Labelled", (RaftMachine,), {"built_in_rules": False}))
-    with pytest.warns(WeakPassWarning, match="it would leave no rule"):
+    with pytest.raises(BadInput, match="built_in_rules: False would leave no rule"):
         case.runTest()
-    assert "no walk, because" not in "".join(pop_totals()[-1].describe())
 
 
 def test_a_machine_that_replaces_the_built_in_rules_plays_none():

@@ -42,13 +42,13 @@ def check_option_type(machine: MachineClass, name: str, value: object, declared:
         return
     if isroutine(value) or isinstance(value, property):
         mismatch += "; the name is reserved for the option, so rename yours"
-    raise option_error(machine, name, mismatch)
+    raise BadInput(f"{describe_option(machine, name)}: {mismatch}")
 
 
-def option_error(machine: MachineClass, name: str, problem: str) -> BadInput:
-    """Return the error for an option, with the class and the line that set it."""
+def describe_option(machine: MachineClass, name: str) -> str:
+    """Return an option's name for an error, after the line and the class that set it."""
     owner = next(each for each in machine.__mro__ if name in vars(each))
-    return BadInput(f"{_location_prefix(owner, name)}{owner.__name__}: {name}: {problem}")
+    return f"{_location_prefix(owner, name)}{owner.__name__}: {name}"
 
 
 def _location_prefix(owner: type, name: str) -> str:

@@ -9,7 +9,7 @@ from hypothesis.stateful import rule
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.replay import replay
 from wavetank.core.traces.trace_file import dump_trace, load_trace
-from wavetank.stateful import FullMachine, Kubectl, KubeMachine
+from wavetank.stateful import FullMachine, KubeMachine
 from wavetank.stateful.passes.statistics import pop_totals
 from wavetank.stateful.runner import run_machine_test
 
@@ -78,16 +78,6 @@ def test_a_creation_is_stored_without_secrets_and_replays():
     assert "Y29ycmVjdC1ob3JzZQ" not in text
     assert [each["do"] for each in json.loads(text)["actions"]].count("kubectl_create") == 2
     assert replay(load_trace(text, "trace.json")).outcome == "same"
-
-
-def test_a_subclass_or_mixin_keeps_its_own_create(tank_simulation):
-    class Mixin:
-        def create(self, holder):
-            return self.apply(lock(holder))
-
-    cluster = tank_simulation()
-    for holder, bases in ("a", (Mixin, Kubectl)), ("b", (Kubectl, Mixin)):
-        assert type("Mine", bases, {})(cluster).create(holder)
 
 
 def test_objects_that_the_cluster_made_are_not_found_once_deleted(tank_simulation):

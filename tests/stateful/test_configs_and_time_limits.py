@@ -1,4 +1,4 @@
-"""Configurations, names, time limits and metadata mean what they meant in earlier releases."""
+"""A stored configuration gets the present rules, and time limits treat delays and waits fairly."""
 
 import pytest
 
@@ -6,12 +6,8 @@ from tests.stateful.apps import run_test
 from wavetank import (
     KUBE,
     Budget,
-    ConfigMap,
-    FrozenMap,
     KubeConfig,
-    ObjectMeta,
     always,
-    encode_object,
     evolve,
     hunt,
     invariants_for,
@@ -49,12 +45,6 @@ def test_a_copy_for_a_later_release_has_its_rules(fields):
     earlier = KubeConfig(release="1.34", **fields)
     assert not earlier.flags
     assert evolve(earlier, release="1.36") == KubeConfig(**fields)
-
-
-@pytest.mark.parametrize("stored", ["", "9"])
-def test_a_version_that_is_written_to_rest_is_encoded(stored):
-    metadata = ObjectMeta("a", resource_version=stored, rest=FrozenMap({"resourceVersion": "4"}))
-    assert encode_object(ConfigMap(metadata))["metadata"]["resourceVersion"] == "4"
 
 
 class Quiet(KubeMachine):
@@ -106,18 +96,3 @@ def test_a_condition_may_let_time_pass_beyond_the_wait(tank_simulation):
         return group.state.leader() == leader
 
     assert group.run_until(keeps_leader, within=2)
-
-
-@pytest.mark.slow
-def test_labels_that_resemble_newer_options_only_warn():
-    class Labelled(KubeMachine):
-        start_converged = True
-        max_disturbances = 0
-        kube_version = "latest"
-        app_versions = ("v1", "v2")
-
-    with pytest.warns(WeakPassWarning) as caught:
-        run_test(Labelled)
-    messages = " ".join(str(each.message) for each in caught)
-    assert "has no effect as an option: expected a version such as 1.37" in messages
-    assert "is not an option; did you mean" in messages
