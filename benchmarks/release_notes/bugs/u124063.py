@@ -1,7 +1,7 @@
 """U124063: A hard node-pressure eviction gives the pod its whole termination grace period."""
 
-from wavetank.defects.defect import Defect
-from wavetank.defects.source_edit import SourceEdit
+from wavetank.core.defects.defect import Defect
+from wavetank.core.defects.source_edit import SourceEdit
 
 DEFECT = Defect(
     id="U124063",
@@ -14,7 +14,7 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.kubelet.pressure",
-            "relieve",
+            "evict_under_pressure",
             "if chosen is not None:",
             (
                 "is_waiting = any(\n"
@@ -28,22 +28,24 @@ DEFECT = Defect(
         ),
         SourceEdit(
             "wavetank.model.kubelet.pressure",
-            "relieve",
-            "    memory: Memory = yield Recall()",
+            "evict_under_pressure",
+            "    memory: KubeletMemory = yield Recall()",
             (
-                "            from wavetank.model.machines.commands import Inspect, Note\n"
-                "            from wavetank.model.machines.life import told_to_stop\n"
+                "            from wavetank.model.machines.commands import InspectMachine, "
+                "UpdateSandbox\n"
+                "            from wavetank.model.machines.container_timeline import "
+                "schedule_graceful_stop\n"
                 "\n"
-                "            evicted = (yield Inspect()).pods[uid]\n"
+                "            evicted = (yield InspectMachine()).pods[uid]\n"
                 "            grace = pods[uid].spec.termination_grace_period_seconds\n"
                 "            runs = []\n"
                 "            for was, run in zip(machine.pods[uid].containers, "
                 "evicted.containers):\n"
-                "                slow = told_to_stop(was, 0, grace, view.now)\n"
+                "                slow = schedule_graceful_stop(was, 0, grace, view.now)\n"
                 '                is_slow = run.state == "running" and slow.ends_at > view.now + 1\n'
                 "                runs.append(slow if is_slow else run)\n"
-                "            yield Note(evolve(evicted, containers=tuple(runs)))\n"
-                "    memory: Memory = yield Recall()"
+                "            yield UpdateSandbox(evolve(evicted, containers=tuple(runs)))\n"
+                "    memory: KubeletMemory = yield Recall()"
             ),
         ),
     ),

@@ -1,4 +1,4 @@
-"""Extensions registered through ``wavetank.own``, and the errors that invalid ones produce.
+"""Extensions registered through ``wavetank``, and the errors that invalid ones produce.
 
 Each file is loaded in a process of its own, because what it declares stays declared.
 """
@@ -19,7 +19,7 @@ pytestmark = pytest.mark.slow
 MODEL_SOURCE = '''
 from collections.abc import Iterator
 
-from wavetank.own import (
+from wavetank import (
     Action, Card, Component, Fact, Lane, Model, Rule, Scene, Transition, add_model, always, evolve,
     frozen,
 )
@@ -88,7 +88,7 @@ def test_custom_model_is_hunted_listed_replayed_shrunk_and_shown(
 ) -> None:
     (tmp_path / "shop.py").write_text(MODEL_SOURCE)
     own = ("--with", "shop.py")
-    hunted = wavetank("hunt", "--world", "shop", *own, "--budget", "2000")
+    hunted = wavetank("hunt", "--model", "shop", *own, "--steps", "2000")
     assert hunted.returncode == 1, hunted.stderr
     assert "4. a customer pays at till" in hunted.stdout
     (saved,) = (tmp_path / "traces").iterdir()
@@ -109,7 +109,7 @@ def test_custom_model_is_checked_against_the_whole_contract(tmp_path: Path) -> N
     (tmp_path / "shop.py").write_text(MODEL_SOURCE)
     command = [
         "tests/model/assembled/contract",
-        "--tank-invariants",
+        "--tank-with",
         str(tmp_path / "shop.py"),
         "-k",
         "shop",
@@ -126,7 +126,7 @@ def test_custom_model_is_checked_against_the_whole_contract(tmp_path: Path) -> N
     assert asked >= 13, "as many properties as of a built-in model"
 
 
-GHOST = """from wavetank.own import always, ghost
+GHOST = """from wavetank import always, ghost
 
 @ghost('raft', start=lambda part: 0)
 def led(value, before, seen, after):
@@ -134,8 +134,8 @@ def led(value, before, seen, after):
     return value
 """
 FAULT = """\
-from wavetank.own import *
-from wavetank.own import Action, Rule, Transition, add_rule, always, frozen
+from wavetank import *
+from wavetank import Action, Rule, Transition, add_rule, always, frozen
 
 
 @frozen
@@ -210,19 +210,19 @@ BROKEN = {
         r"mine.py:9: .*invariant election_safety: declared in .* rename one of them",
     ),
     "a controller of a name that is taken": (
-        "from wavetank.own import add_controller, controller\n"
+        "from wavetank import add_controller, controller\n"
         "def place(view, key):\n    yield from ()\n"
         "add_controller(controller('scheduler', 'Pod', place))\n",
         r"mine.py:4: .*scheduler",
     ),
     "a controller whose reconcile never asks": (
-        "from wavetank.own import add_controller, controller\n"
+        "from wavetank import add_controller, controller\n"
         "def place(view, key):\n    return []\n"
         "add_controller(controller('placer', 'Pod', place))\n",
         r"^wavetank: \S*mine.py:2: place is not a generator; it must yield its requests",
     ),
     "a controller whose reconcile is inside a function": (
-        "from wavetank.own import add_controller, controller\n"
+        "from wavetank import add_controller, controller\n"
         "def make():\n    def place(view, key):\n        yield from ()\n    return place\n"
         "add_controller(controller('placer', 'Pod', make()))\n",
         r"^wavetank: \S*mine.py:3: .*move it to the top level of its module",
@@ -237,14 +237,14 @@ BROKEN = {
         r"mine.py:9: .*two action types named 'crash'.*rename one with Rule",
     ),
     "no such name behind the door": (
-        "from wavetank.own import alwys\n",
+        "from wavetank import alwys\n",
         r"mine.py:1: cannot be imported: ImportError: cannot import name 'alwys'",
     ),
 }
 
 
 NO_REQUEST = """\
-from wavetank.own import add_controller, controller
+from wavetank import add_controller, controller
 
 def reconcile(view, key):
     yield "hello"
@@ -257,7 +257,7 @@ def test_program_yielding_a_non_request_is_reported_with_its_line(
     wavetank: Callable[..., Any], tmp_path: Path
 ) -> None:
     (tmp_path / "mine.py").write_text(NO_REQUEST)
-    done = wavetank("hunt", "--world", "kube", "--with", "mine.py", "--budget", "500")
+    done = wavetank("hunt", "--model", "kube", "--with", "mine.py", "--steps", "500")
     assert done.returncode == 2, done.stdout
     assert re.search(r"mine.py:4: yields 'hello', which is not a request; .*Create", done.stderr)
     assert done.stderr.count("\n") == 1
@@ -268,14 +268,14 @@ def test_contract_violation_is_one_message_with_file_and_line(
     wavetank: Callable[..., Any], tmp_path: Path, text: str, said: str
 ) -> None:
     (tmp_path / "mine.py").write_text(text)
-    done = wavetank("hunt", "--world", "raft", "--with", "mine.py", "--budget", "100")
+    done = wavetank("hunt", "--model", "raft", "--with", "mine.py", "--steps", "100")
     assert done.returncode == 2, done.stdout + done.stderr
     assert re.search(said, done.stderr), done.stderr
     assert done.stderr.count("\n") == 1, done.stderr
     assert done.stdout == ""
 
 
-CONTROLLER = """from wavetank.own import Deployment, Get, add_controller, controller
+CONTROLLER = """from wavetank import Deployment, Get, add_controller, controller
 def reconcile(view, key):
     {body}
 add_controller(controller('welcomer', 'Deployment', reconcile))
@@ -307,6 +307,6 @@ def test_invalid_request_is_bad_input_and_an_exception_is_a_finding(
     wavetank: Callable[..., Any], tmp_path: Path, body: str, code: int, said: str
 ) -> None:
     (tmp_path / "mine.py").write_text(CONTROLLER.format(body=body))
-    done = wavetank("hunt", "--world", "kube", "--with", "mine.py", "--budget", "3000")
+    done = wavetank("hunt", "--model", "kube", "--with", "mine.py", "--steps", "3000")
     assert done.returncode == code, done.stdout + done.stderr
     assert re.search(said, done.stderr if code == 2 else done.stdout), done.stdout + done.stderr
