@@ -129,7 +129,9 @@ def noting_misleading_truth(target: Callable[..., object]) -> Callable[..., obje
 
     @wraps(target)
     def check(*arguments: Any) -> object:
-        if result := target(*arguments):
+        with TruthErrorGuard():
+            result = target(*arguments)
+        if result:
             vars(check)["misleading_truth"] = describe_misleading_truth(target, result)
         return result
 

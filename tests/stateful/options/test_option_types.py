@@ -53,7 +53,7 @@ def test_a_method_cannot_have_the_name_of_an_option(member):
         ({"start_converged": "no"}, "expected True or False, found 'no'"),
         ({"max_disturbances": True}, "expected a whole number, found True"),
         ({"kube_version": 1.30}, 'expected a string, as in "1.37", found 1.3'),
-        ({"kube_version": "latest"}, r"py:\d+: Own: kube_version: expected a version"),
+        ({"kube_version": "latest"}, "Own: kube_version: expected a version"),
         ({"quorums": {"db": "2"}}, "quorums: db: expected a whole number"),
         ({"faults": {1: 1}}, "faults: a key: expected a string"),
         ({"vary": {"durations": False}}, "vary: expected a list"),
