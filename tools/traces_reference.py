@@ -13,7 +13,6 @@ from cli_reference import ROOT, prose, table, write_pages
 from wavetank.core.defects.bank import defect_named
 from wavetank.core.defects.defect import Anomaly
 from wavetank.core.models import all_models
-from wavetank.invariants.renamed import present_name
 
 sys.path.insert(0, str(ROOT))
 
@@ -37,8 +36,7 @@ wavetank show traces/raft-R3-leader_completeness-cdc549ab.json     # write an HT
 A file is named `MODEL-ID-INVARIANT-DIGEST.json`: the [model](../docs/concepts.md#models), \
 the ID in the [defect catalogue](../docs/reference/bugs.md), the \
 violated [invariant](../docs/reference/invariants.md), and a hash of the configuration and the \
-steps. If an invariant has been renamed, the `invariant` field inside the file may keep its former \
-name, and wavetank accepts the former file name too.
+steps.
 
 - A **bug** is a historical bug or a variation of one. The replay injects it into the model. \
 Without it, the invariant holds.
@@ -74,8 +72,7 @@ def _row(path: Path, trace: dict[str, Any], *, shares_id: bool) -> tuple[str, ..
         f"[{label}]({path.name})",
         "anomaly" if isinstance(defect, Anomaly) else "bug",
         summary,
-        f"`{present_name(trace['invariant'])}`"
-        + ("" if trace["verdict"] == "violated" else " (liveness)"),
+        f"`{trace['invariant']}`" + ("" if trace["verdict"] == "violated" else " (liveness)"),
         str(len(trace["actions"])),
     )
 

@@ -14,7 +14,7 @@ from wavetank.checks.operation_findings import FINDING_TEMPLATES
 def test_every_spelling_accepts_exactly_one_type(kind) -> None:
     assert re.fullmatch("[a-z]+(-[a-z]+)+", kind.id)
     findings = [ManifestFinding(each.name or each.id, (), "") for each in all_finding_types()]
-    for spelling in filter(None, (*kind[:3], kind.name.replace(" ", "-"))):
+    for spelling in filter(None, (kind.id, kind.headline, kind.name, kind.name.replace(" ", "-"))):
         assert [each.type for each in findings if Acceptance(spelling).covers(each, "")] == [kind]
 
 

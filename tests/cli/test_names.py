@@ -104,7 +104,7 @@ def test_listed_invariants_and_components_are_accepted(output):
     names = re.findall(r"^  (\w+)", listing, re.MULTILINE)
     assert names == output("invariants", "--quiet").split()
     rows = json.loads(output("invariants", *names, "--format", "json"))
-    assert [row["invariant_name"] for row in rows] == names
+    assert [row["name"] for row in rows] == names
     for row in rows:
         assert lookup_invariant(model_named(row["models"][0]), row["name"]).doc == row["says"]
     selected = set()
@@ -119,7 +119,7 @@ def test_listed_defects_are_accepted(output):
     ids = [line.split()[0] for line in output("defects").splitlines()[:-1]]
     assert ids == [row["id"] for row in rows]
     assert output("defects", "--quiet", *(row["name"] for row in rows)).split() == ids
-    violated = sorted({name for row in rows for name in row["invariant_names"]})
+    violated = sorted({name for row in rows for name in row["breaks"]})
     assert output("invariants", "--quiet", *violated).split() == violated
     for row in rows:
         assert request("--defect", row["id"], "--model", row["world"]).defect.name == row["name"]

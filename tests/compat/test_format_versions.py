@@ -10,7 +10,7 @@ from wavetank.core.support.errors import BadInput
 from wavetank.engine.acceptance.config_file import read_config
 from wavetank.programs.operators.script import read_script
 from wavetank.programs.serve.cluster import load_cluster_config
-from wavetank.search.walks.corpus import read_corpus, write_corpus
+from wavetank.search.walks.corpus import CORPUS_VERSION, read_corpus, write_corpus
 from wavetank.selftest.etcd_faults.checker import check_history_file
 from wavetank.selftest.etcd_faults.history import format_history
 
@@ -44,7 +44,7 @@ def with_version(old, folder, version):
     path, text = folder / old.name, old.read_text()
     if old == CORPUS:
         write_corpus(folder, read_corpus(old.parent, "raft"))
-        text = path.read_text()
+        text = path.read_text().replace(f'"version": {CORPUS_VERSION}', '"version": 1', 1)
     elif old == HISTORY:
         text = format_history(list(map(json.loads, text.splitlines())))
     else:

@@ -18,7 +18,6 @@ from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.replay import rebase_trace, replay
 from wavetank.core.traces.trace import TRACE_VERSION
 from wavetank.core.traces.trace_file import dump_trace, load_trace, read_trace, trace_name
-from wavetank.invariants.renamed import released_name
 from wavetank.model.api.pod import Container, ResourceRequirements
 from wavetank.model.cluster.process_actions import Reconcile
 from wavetank.model.cluster.users import DeletePod
@@ -42,7 +41,7 @@ def test_every_shipped_trace_opens():
         trace = stored_trace(path)
         if path not in of_first:
             assert len(trace.digests) == len(trace.actions) + 1, path
-            stem = path.stem.replace(released_name(trace.invariant), trace.invariant)
+            stem = path.stem.replace(json.loads(path.read_bytes())["invariant"], trace.invariant)
             named_alike += path in of_second and trace_name(trace) == stem
         else:  # recognized as one whose digests say nothing about the present model
             assert not trace.digests, path

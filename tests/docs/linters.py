@@ -62,7 +62,7 @@ def _row(label: str, headline: str, name: str) -> str:
 def _lines() -> Iterator[str]:
     yield INTRODUCTION
     linted = (finding_type(name) for name in CHECKS_BY_FINDING if name != INVALID_MANIFEST)
-    for each in sorted({*all_finding_types(), *linted}):
+    for each in sorted({*all_finding_types(), *linted}, key=lambda kind: kind.id):
         yield _row(f"`{each.id}`", each.headline, each.name)
     yield _row("none (exit code 2)", "API validation rejects the manifest", INVALID_MANIFEST)
     for heading, checks in ((HARMLESS, HARMLESS_CHECKS), (POLICY, POLICY_CHECKS)):

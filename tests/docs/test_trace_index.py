@@ -9,7 +9,6 @@ import pytest
 
 from tests.support import shipped_traces as shipped
 from tests.support.paths import ROOT
-from wavetank.invariants.renamed import present_name
 
 
 @pytest.mark.slow
@@ -27,10 +26,10 @@ def test_each_trace_has_a_line_with_a_description_of_its_own():
     assert len({row[2] for row in rows}) == len(rows)
 
 
-def test_each_name_has_the_model_the_id_and_the_present_name_of_the_invariant():
+def test_each_name_has_the_model_the_id_and_the_invariant():
     for path in shipped.shipped_traces():
         fields = json.loads(path.read_text("utf-8"))
-        expected = [fields["layer"], fields["defect"], str(present_name(fields["invariant"]))]
+        expected = [fields["layer"], fields["defect"], fields["invariant"]]
         assert path.name.split("-")[:-1] == expected
 
 

@@ -231,7 +231,7 @@ def test_an_excused_anomaly_has_the_level_of_its_folder():
 def test_the_listing_marks_anomalies(wavetank):
     rows = json.loads(wavetank("invariants", "--model", "kube", "--format", "json").stdout)
     assert all((row["level"] == "anomaly") == bool(row["anomaly"]) for row in rows)
-    is_public = {row["invariant_name"]: row["reads_only_public_state"] for row in rows}
+    is_public = {row["name"]: row["reads_only_public_state"] for row in rows}
     assert is_public["preemption_respects_pdbs"] and not is_public["leader_is_always_unique"]
     assert "[anomaly R10]" in wavetank("invariants", "anomalies", "--model", "raft").stdout
 

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from functools import cache
 
+from attrs import evolve
+
 from wavetank.checks.rules import collect_rule_declarations
 from wavetank.core.support.secret_texts import PUBLIC_TERMS
 from wavetank.engine.acceptance.finding_ids import VIOLATION_SUFFIX as VIOLATION_SUFFIX
 from wavetank.engine.acceptance.finding_ids import FindingType as FindingType
 from wavetank.engine.acceptance.finding_ids import invariant_of_finding as invariant_of_finding
-from wavetank.engine.acceptance.finding_ids import slugify
-from wavetank.invariants.renamed import released_name
+from wavetank.engine.acceptance.finding_ids import slugify, violation_id
 
 GENERATED_NODES_SUFFIX = ", on the nodes that were made up"
 """Ends the name of a finding that depends on generated nodes."""
@@ -30,16 +31,14 @@ def _finding_types_by_name() -> dict[str, FindingType]:
 
 def finding_name_for(invariant: str) -> str:
     """Return the name of a finding that is a violation of this invariant."""
-    return released_name(invariant).replace("_", " ") + VIOLATION_SUFFIX
+    return invariant.replace("_", " ") + VIOLATION_SUFFIX
 
 
 def finding_type(name: str) -> FindingType:
     """Return the type of the findings with this name. Invariants get an id from their own name."""
     if name.endswith(GENERATED_NODES_SUFFIX):
         base = finding_type(name.removesuffix(GENERATED_NODES_SUFFIX))
-        return base._replace(headline=f"{base.headline} on the generated nodes", name=name)
+        return evolve(base, headline=f"{base.headline} on the generated nodes", name=name)
     if invariant := invariant_of_finding(name):
-        return FindingType(
-            slugify(released_name(invariant)), f"Invariant {invariant} is violated", name
-        )
+        return FindingType(violation_id(invariant), f"Invariant {invariant} is violated", name)
     return _finding_types_by_name().get(name) or FindingType(slugify(name), name, name)

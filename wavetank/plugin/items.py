@@ -44,7 +44,6 @@ from wavetank.core.traces.trace import Trace
 from wavetank.core.traces.trace_file import read_trace
 from wavetank.invariants.invariant import Kind
 from wavetank.invariants.plurals import format_count
-from wavetank.invariants.renamed import released_name
 from wavetank.plugin.project import find_test, import_project_tests
 from wavetank.plugin.real import format_real_confirmation
 from wavetank.plugin.settings import is_brief
@@ -106,8 +105,7 @@ class TraceFile(pytest.File):
         except BadInput as error:
             yield TraceItem.from_parent(self, name="is_readable", error=error)
             return
-        invariant = released_name(trace.invariant)  # a saved file keeps its test ids
-        invariant = invariant if invariant in self.path.name else trace.invariant
+        invariant = trace.invariant
         if trace.required_test:
             item = TraceItem.from_parent(self, name=f"{invariant}_holds_now", trace=trace)
             reason = escape_output(why_unchecked(trace))

@@ -8,7 +8,6 @@ from typing import Any
 from wavetank.core.traces.codec import to_json_data
 from wavetank.core.variants.restrictions import fault_label, fault_limits
 from wavetank.invariants.plurals import format_count
-from wavetank.invariants.renamed import name_list_json_keys
 from wavetank.report.search_summary import (
     STOP_REASONS,
     format_configuration_bounds,
@@ -116,9 +115,7 @@ def delay_result_to_json(result: DelaySearchResult) -> dict[str, Any]:
         "steps": result.steps,
         "seconds": round(result.seconds, 3),
         "collision": result.collision,
-        **name_list_json_keys(
-            "invariants", "invariant_names", (inv.name for inv in question.invariants)
-        ),
+        "invariants": [inv.name for inv in question.invariants],
         "counterexample": trace
         and {
             **counterexample_to_json(trace),

@@ -12,7 +12,6 @@ from wavetank.core.traces.codec import to_json_data
 from wavetank.core.variants.restrictions import fault_label
 from wavetank.invariants.invariant import Kind
 from wavetank.invariants.plurals import format_count
-from wavetank.invariants.renamed import name_list_json_keys
 from wavetank.model.cluster.present_rules import missing_rules, with_switches
 from wavetank.report.terminal import counterexample_to_json
 from wavetank.search.explore.bounds import DELAY_SEARCH_MODELS, SETTING_LABELS, action_labels
@@ -206,8 +205,6 @@ def search_result_to_json(explored: ExplorationResult) -> dict[str, Any]:
         "remarks": searched.remarks,
         "collision": explored.collision,
         "never_taken": _unused_actions(explored),
-        **name_list_json_keys(
-            "invariants", "invariant_names", (inv.name for inv in problem.invariants)
-        ),
+        "invariants": [inv.name for inv in problem.invariants],
         "counterexample": trace and counterexample_to_json(trace),
     }

@@ -38,7 +38,6 @@ from wavetank.core.traces.trace import (
 from wavetank.core.traces.trace_file import needed_extensions
 from wavetank.invariants.invariant import Level
 from wavetank.invariants.plurals import format_count
-from wavetank.invariants.renamed import invariant_json_keys
 from wavetank.model.interface import Action
 from wavetank.report.configuration import format_configuration
 from wavetank.report.focus import EventRanker
@@ -369,7 +368,7 @@ def replay_command(trace: Trace, path: Path, folder: Path | None = None) -> str:
 def counterexample_to_json(trace: Trace) -> dict[str, Any]:
     """Return a search's counterexample as JSON data."""
     return {
-        **invariant_json_keys(trace.invariant),
+        "invariant": trace.invariant,
         "level": invariant_level_of(trace).value,
         "verdict": trace.verdict,
         "evidence": list(trace.evidence),

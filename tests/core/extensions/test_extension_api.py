@@ -205,9 +205,8 @@ BROKEN = {
         r"mine.py:3: ghost led: no model has a component 'rafft'; did you mean 'raft'",
     ),
     "an invariant of a name that is taken": (
-        FAULT
-        + "@always('raft', source='us')\ndef election_safety(group):\n    'As well.'\n    yield\n",
-        r"mine.py:9: .*invariant election_safety: declared in .* rename one of them",
+        FAULT + "@always('raft', source='us')\ndef twice(group):\n    'As well.'\n    yield\n" * 2,
+        r"mine.py:13: .*invariant twice: declared in .* rename one of them",
     ),
     "a controller of a name that is taken": (
         "from wavetank.own import add_controller, controller\n"

@@ -70,7 +70,7 @@ BAD = {
     "empty": ("", "truncated"),
     "a list": ("[]", "not a trace"),
     "foreign": ('{"apiVersion": "v1", "kind": "Pod"}', "not a trace"),
-    "newer": (_trace_json_with(version=16), "$.version: 16; this wavetank reads versions 1 to 15"),
+    "newer": (_trace_json_with(version=17), "$.version: 17; this wavetank reads versions 1 to 16"),
     "no version": (_trace_json_without("version"), "$.version"),
     "unknown field": (
         _trace_json_with(evidense=[]),

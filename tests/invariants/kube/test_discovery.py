@@ -67,7 +67,7 @@ def run_with_new_file(tmp_path: Path, file: str, *arguments: str) -> ProcessResu
 def listed_subcomponents(done: ProcessResult) -> dict[str, str]:
     """Return the subcomponent of each invariant that ``invariants --json`` printed."""
     assert done.returncode == 0, done.stderr
-    return {row["invariant_name"]: row["subcomponent"] for row in json.loads(done.stdout)}
+    return {row["name"]: row["subcomponent"] for row in json.loads(done.stdout)}
 
 
 @pytest.mark.parametrize("file", ["no_nodes.py", "capacity/no_nodes.py"])

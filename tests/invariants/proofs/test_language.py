@@ -8,7 +8,7 @@ import pytest
 from tests.support.paths import ROOT
 from wavetank import BOOL, INT, BadInput, Execution, Proof, Sort, forall, prove
 from wavetank.cli import main
-from wavetank.invariants.proofs import PROVED_INVARIANTS, PROVED_PARTS
+from wavetank.invariants.proofs import PROVED_PARTS
 from wavetank.invariants.proofs.language.interpreter import NotAStep
 
 
@@ -165,7 +165,7 @@ def test_proved_invariants_are_marked(capsys):
 
 @pytest.mark.slow
 def test_invariant_details_show_which_part_is_proved(capsys):
-    name = next(name for name, proof in PROVED_INVARIANTS.items() if proof == "evictions")
+    name = next(name for name, part in PROVED_PARTS.items() if part.proof == "evictions")
     assert main(["invariants", name]) == 0
     assert "abstract system `evictions` (no timeout" in " ".join(capsys.readouterr().out.split())
     assert main(["invariants", name, "--json"]) == 0

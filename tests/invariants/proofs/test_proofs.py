@@ -10,7 +10,7 @@ from wavetank import BOOL, Proof, Sort, exists, prove
 from wavetank.core.defects.bank import defect_named
 from wavetank.core.extensions import has_invariant
 from wavetank.core.proofs.catalogue import proof_named
-from wavetank.invariants.proofs import BUILT_IN_PROOFS, PROVED_INVARIANTS, REFINED_COMPONENTS
+from wavetank.invariants.proofs import BUILT_IN_PROOFS, PROVED_PARTS, REFINED_COMPONENTS
 from wavetank.invariants.proofs.language.obligations import proof_obligations
 from wavetank.invariants.proofs.language.system import SeededBug
 
@@ -33,8 +33,8 @@ def test_another_seed_gives_the_same_verdict(name):
 
 
 def test_the_invariants_marked_as_proved_exist():
-    for invariant, proof in PROVED_INVARIANTS.items():
-        assert has_invariant(REFINED_COMPONENTS[proof], invariant)
+    for invariant, part in PROVED_PARTS.items():
+        assert has_invariant(REFINED_COMPONENTS[part.proof], invariant)
 
 
 def without_invariant(name, invariant):

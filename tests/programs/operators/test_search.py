@@ -91,10 +91,10 @@ def test_a_script_with_two_findings_and_one_selected_invariant(tmp_path, capsys)
         return json.loads(capsys.readouterr().out)["counterexamples"]
 
     same_end = "operator_converges_to_fault_free_state"
-    both = [each["invariant_name"] for each in findings("--findings", "2")]
+    both = [each["invariant"] for each in findings("--findings", "2")]
     assert both == ["operator_leaves_no_orphaned_objects", same_end]
     (selected,) = findings("--invariant", same_end, "--findings", "1")
-    assert selected["invariant_name"] == same_end
+    assert selected["invariant"] == same_end
     assert any("raises AssertionError: no map (" in line for line in selected["story"])
 
 

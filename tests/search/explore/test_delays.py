@@ -170,7 +170,7 @@ def test_the_fault_free_run_includes_the_user_operation(wavetank):
     result = json.loads(done.stdout)
     assert (done.returncode, result["complete"], result["schedules"]) == (0, True, [1])
     assert result["user_operations"] == ["a user rolls out image web:2 to Deployment default/web"]
-    assert "deployment_rollout_completes" in result["invariant_names"]
+    assert "deployment_rollout_completes" in result["invariants"]
 
 
 @pytest.mark.slow

@@ -170,7 +170,7 @@ def test_the_command_reports_the_harm_beside_the_deviation(tmp_path, capsys, mon
     assert read_trace(Path(harm["saved"])).invariant == harm["counterexample"]["invariant"]
     assert main([*hunt, "--save", str(tmp_path)]) == 1
     _, _, printed = capsys.readouterr().out.partition("Harm: the guarantee ")
-    assert printed.startswith(harm["counterexample"]["invariant_name"])
+    assert printed.startswith(harm["counterexample"]["invariant"])
     assert f"saved: {harm['saved']}" in printed
 
 

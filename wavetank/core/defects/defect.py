@@ -12,7 +12,6 @@ from typing import Any
 from attrs import field
 
 from wavetank.core.defects.source_edit import SourceEdit
-from wavetank.invariants.renamed import present_names
 from wavetank.model.values import frozen
 
 
@@ -52,8 +51,8 @@ class Defect:
     title: str
     source: str
     model: str
-    breaks: tuple[str, ...] = field(converter=present_names)
-    breaks_of_kubernetes: tuple[str, ...] = field(default=(), converter=present_names)
+    breaks: tuple[str, ...] = field(converter=tuple)
+    breaks_of_kubernetes: tuple[str, ...] = field(default=(), converter=tuple)
     replaces: tuple[Replacement, ...] = ()
     edits: tuple[SourceEdit, ...] = ()
     faults: str = "none"
@@ -71,5 +70,5 @@ class Anomaly(Defect):
     nor accepted upstream, so a hunt of real binaries reports it instead of excusing it.
     """
 
-    holds: tuple[str, ...] = field(default=(), converter=present_names)
+    holds: tuple[str, ...] = field(default=(), converter=tuple)
     is_bug: bool = False

@@ -18,7 +18,6 @@ from wavetank.core.support.deadlines import ThreadUsage
 from wavetank.core.support.errors import BadInput
 from wavetank.invariants.evaluation import Finding
 from wavetank.invariants.invariant import Invariant, Kind
-from wavetank.invariants.renamed import builtin_name
 from wavetank.invariants.statements import Symptom, attach_symptom
 from wavetank.model.interface import Action
 from wavetank.model.program import NeverEnds, NoProgram, ProgramError, program
@@ -72,7 +71,7 @@ def describe_error(error: BaseException) -> str:
 def _implicit_invariant(name: str, doc: str) -> Invariant:
     """Return an invariant that is checked implicitly, by executing the step."""
     return Invariant(
-        name=builtin_name(name),
+        name=name,
         component="",
         kind=Kind.ALWAYS,
         source="model/interface.py: a step is total on enabled actions",

@@ -12,16 +12,16 @@ from typing import Any
 from attrs import evolve, field
 
 from wavetank.core.traces.places import InjectionRecord
-from wavetank.invariants.renamed import present_name
 from wavetank.model.interface import Action
 from wavetank.model.values import frozen
 from wavetank.version import __version__
 
-TRACE_VERSION = 15
+TRACE_VERSION = 16
 """The format of new traces.
 
-Format 14 lacks the actions ``kubectl_create`` and ``pass_part_of_second``, and the switches and
-pauses of clients.
+Format 15 stores a renamed invariant under its former name (``former_names``).
+Format 14 also lacks the actions ``kubectl_create`` and ``pass_part_of_second``, and the switches
+and pauses of clients.
 Format 13 also lacks ``EtcdConfig.own_clients``, and the requests and watches of those clients.
 It also lacks ``Durations.known_startups``, Merkle digests and the checksum.
 Format 12 also lacks ``KubeConfig.long_hash_digits``, the action ``kubectl_read``, the delays
@@ -177,10 +177,6 @@ class Trace:
     objects_read: tuple[str, ...] = ()
     explanation: tuple[Section, ...] = field(default=(), kw_only=True)
     read_inputs: object = field(default=None, kw_only=True, eq=False, repr=False)
-
-    def __attrs_post_init__(self) -> None:
-        if not self.is_own_check:
-            object.__setattr__(self, "invariant", present_name(self.invariant))
 
     @property
     def labelled_defect(self) -> str | None:

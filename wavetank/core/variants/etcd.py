@@ -8,7 +8,6 @@ from random import Random
 from attrs import astuple
 
 from wavetank.core.variants import raft
-from wavetank.core.variants.renamed import Variants
 from wavetank.model.etcd.cluster import EtcdConfig
 from wavetank.model.etcd.config import OperatorConfig, ServerConfig
 from wavetank.model.evolve import evolve
@@ -35,7 +34,7 @@ _LEASES = EtcdConfig(
     requests=24, watches=1, servers=ServerConfig(counts_leases=True), raft=evolve(_RAFT, terms=4)
 )
 
-_CONFIGS: Mapping[str, EtcdConfig] = {
+VARIANTS: Mapping[str, EtcdConfig] = {
     "leases": _LEASES,
     "checkpoints": evolve(
         _LEASES,
@@ -104,8 +103,6 @@ _CONFIGS: Mapping[str, EtcdConfig] = {
         raft=evolve(_RAFT, members=1, stories=True),
     ),
 }
-
-VARIANTS = Variants("etcd", _CONFIGS)
 """The variants, by name."""
 
 

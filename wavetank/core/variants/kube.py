@@ -30,7 +30,6 @@ from wavetank.core.variants.building_blocks import (
     with_spec,
 )
 from wavetank.core.variants.optional_controllers import OPTIONAL_CONTROLLER_VARIANTS
-from wavetank.core.variants.renamed import Variants
 from wavetank.model.api.batch import JobSpec
 from wavetank.model.api.json_mapping import UntypedFields
 from wavetank.model.api.meta import ObjectMeta, UntypedStruct
@@ -268,7 +267,7 @@ def deployment_with_priority(
     )
 
 
-_CONFIGS: Mapping[str, KubeConfig] = {
+VARIANTS: Mapping[str, KubeConfig] = {
     **{
         make.__name__: make()
         for make in (
@@ -287,6 +286,4 @@ _CONFIGS: Mapping[str, KubeConfig] = {
     **controllers.VARIANTS,
     **scheduler.VARIANTS,
 }
-
-VARIANTS = Variants("kube", _CONFIGS)
 """The variants, by name."""

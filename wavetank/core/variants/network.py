@@ -9,7 +9,6 @@ from collections.abc import Mapping
 from typing import Any
 
 from wavetank.core.variants.building_blocks import WEB, with_app_name
-from wavetank.core.variants.renamed import Variants
 from wavetank.model.api.ingress import Ingress
 from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.meta import ObjectMeta, UntypedStruct
@@ -142,10 +141,8 @@ def traffic_distribution() -> NetworkConfig:
     )
 
 
-_CONFIGS: Mapping[str, NetworkConfig] = {
+VARIANTS: Mapping[str, NetworkConfig] = {
     make.__name__: make()
     for make in (traffic_policies, statefulset_dns, ingress_routing, traffic_distribution)
 }
-
-VARIANTS = Variants("network", _CONFIGS)
 """The variants, by name."""

@@ -11,7 +11,6 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.core.variants.renamed import Variants
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.group.config import REPLICATION_ONLY_CONFIG, RaftConfig
 from wavetank.model.raft.node import ReadOnlyOption
@@ -31,7 +30,7 @@ _LAGGING_FOLLOWER = _replication_with(
     terms=8, proposals=16, snapshots=6, entries_max=4, stories=True, faults=OUTAGES
 )
 
-_CONFIGS = {
+VARIANTS = {
     "replication": _replication_with(
         entries_max=2, faults=_LOSSY_NETWORK_FAULTS.update({"crash": 2, "tear": 1})
     ),
@@ -190,8 +189,6 @@ _CONFIGS = {
         faults=_FEW_FAULTS,
     ),
 }
-
-VARIANTS = Variants("raft", _CONFIGS)
 """The variants, by name."""
 
 

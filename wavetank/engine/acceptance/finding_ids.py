@@ -6,9 +6,10 @@ The types of outages are declared here, because tests report them too. ``checks`
 from __future__ import annotations
 
 from enum import Enum
-from typing import NamedTuple, Self
 
-from wavetank.invariants.renamed import present_name, released_name
+from attrs import field, frozen
+
+from wavetank.core.traces.former_names import name_in_finding_id
 
 VIOLATION_SUFFIX = ": not so"
 """Ends the name of a finding that is named after a violated invariant."""
@@ -52,13 +53,8 @@ FAIL_ON_LEVELS = {each.label: each for each in Severity if each.is_decided}
 """The values of ``--fail-on``."""
 
 
-class _FindingTypeFields(NamedTuple):
-    id: str
-    headline: str
-    name: str = ""
-
-
-class FindingType(_FindingTypeFields):
+@frozen
+class FindingType:
     """A type of finding.
 
     - ``id``: its stable identifier, for ``--accept``, SARIF and JUnit.
@@ -70,39 +66,34 @@ class FindingType(_FindingTypeFields):
     - ``is_advisory``: whether it fails no check, even with ``--fail-on note``.
     """
 
-    is_blocking = False  # not an item, because programs unpack the three names
-    is_advisory = False
-
-    def __new__(
-        cls,
-        id: str,
-        headline: str,
-        name: str = "",
-        *,
-        is_blocking: bool = False,
-        is_advisory: bool = False,
-    ) -> Self:
-        instance = super().__new__(cls, id, headline, name)
-        instance.is_blocking = is_blocking
-        instance.is_advisory = is_advisory
-        return instance
+    id: str
+    headline: str
+    name: str = ""
+    is_blocking: bool = field(default=False, kw_only=True)
+    is_advisory: bool = field(default=False, kw_only=True)
 
     def is_called(self, text: str) -> bool:
         """Return whether ``text`` is its id, headline, name or former SARIF rule id.
 
-        The type for a violated invariant also matches the invariant's present name, and the
-        headline with its former name.
+        The type for a violated invariant also matches the invariant's name. A configuration file
+        may have its headline or name with the words of the id in place of the invariant.
         """
         names = [self.id, self.headline, self.name]
         if invariant := invariant_of_finding(self.name):
-            names += [invariant, self.headline.replace(invariant, released_name(invariant))]
+            names.append(invariant)
+            names += [self.headline.replace(invariant, self.id), self.id + VIOLATION_SUFFIX]
         return slugify(text) in map(slugify, filter(None, names))
 
 
 def invariant_of_finding(name: str) -> str | None:
-    """Return the present name of the invariant that a finding is named after, if there is one."""
+    """Return the invariant that a finding is named after, if there is one."""
     prefix, suffix, _ = name.partition(VIOLATION_SUFFIX)
-    return present_name(prefix.replace(" ", "_")) if suffix else None
+    return prefix.replace(" ", "_") if suffix else None
+
+
+def violation_id(invariant: str) -> str:
+    """Return the id of the findings that violate an invariant. A renaming does not change it."""
+    return slugify(name_in_finding_id(invariant))
 
 
 def slugify(text: str) -> str:

@@ -16,8 +16,9 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.checks.known_findings import KnownFindings
+from wavetank.core.extensions import lookup_invariant
+from wavetank.core.models import model_named
 from wavetank.core.support.errors import BadInput
-from wavetank.invariants.renamed import present_names
 from wavetank.invariants.served.final_state import object_name
 from wavetank.invariants.statements import Symptom, symptom_of
 from wavetank.model.api.custom_resources import CustomResource
@@ -111,7 +112,9 @@ class OperatorHunt:
         if not self.runner.supports_failover:
             self.without += (FAILOVER.what,)
         self.user = user or GeneratedUser(config)
-        self.invariants = None if invariants is None else present_names(invariants)
+        self.invariants = None if invariants is None else tuple(invariants)
+        for name in self.invariants or ():
+            lookup_invariant(model_named("served"), name)  # an unknown one would select nothing
         self.config = evolve(config, objects=with_volume_expansion(self.user.initial_objects))
         if config.nodes == KubeConfig().nodes:  # nodes not configured: one is faster than three
             self.config = evolve(self.config, nodes=config.nodes[:1])

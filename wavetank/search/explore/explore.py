@@ -19,7 +19,6 @@ from wavetank.core.traces.codec import to_json_data
 from wavetank.core.traces.record import build_trace
 from wavetank.core.traces.trace import Trace
 from wavetank.invariants.checker import Checker
-from wavetank.invariants.renamed import released_name
 from wavetank.model.cluster.present_rules import switches_of, with_switches
 from wavetank.model.digest import digest
 from wavetank.model.interface import Action
@@ -326,7 +325,7 @@ def _build_space(
 def _checkpoint_identity(problem: SearchProblem, defect: Defect | None) -> dict[str, Any]:
     """Return everything that the result of a search depends on, to identify its checkpoint."""
     growth_limits = [(bound.name, bound.most) for bound in problem.at_most]
-    invariants = [released_name(inv.name) for inv in problem.invariants]
+    invariants = [inv.name for inv in problem.invariants]
     files = find_user_files(problem)
     sources = code_digest(("model", "invariants", "core.defects", "search.explore"), files)
     return {

@@ -73,7 +73,7 @@ def build_cluster(recipe: Recipe, source: ChoiceSource = first_option_source) ->
 
 def _predefined_config(recipe: Recipe) -> KubeConfig | None:
     if "variant" in recipe:
-        return VARIANTS.get(str(recipe["variant"]), KubeConfig())
+        return KubeConfig() if recipe["variant"] == "default" else VARIANTS[str(recipe["variant"])]
     if "template" in recipe:
         return random_config(Random(recipe.get("seed")), str(recipe["template"]))
     if recipe.get("subject") == sessions.API_REQUESTS_SUBJECT:

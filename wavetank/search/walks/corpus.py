@@ -18,9 +18,9 @@ from wavetank.core.runs.step_failures import hang_watchdog
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.format_versions import IMPLICIT_FORMAT_VERSION, check_format_version
 from wavetank.core.traces.codec import from_json_data, to_json_data
+from wavetank.core.traces.former_names import present_name
 from wavetank.core.traces.trace_file import replace_file
 from wavetank.invariants.checker import Checker
-from wavetank.invariants.renamed import present_name, released_name
 from wavetank.model.digest import digest
 from wavetank.model.interface import Action, Model
 
@@ -31,7 +31,8 @@ Corpus: TypeAlias = dict[str, dict[str, list[EncodedActions]]]
 """Action sequences by model and configuration, then by coverage target or violated invariant."""
 
 CORPUS_FORMAT_NAME = "wavetank corpus"
-CORPUS_VERSION = 1
+CORPUS_VERSION = 2
+"""The file format. Version 1 has the former names of coverage targets and invariants."""
 
 SEQUENCES_PER_TARGET = 2
 """The number of sequences kept for each target: the shortest and the latest."""
@@ -142,15 +143,16 @@ def read_corpus(folder: Path, model_name: str) -> Corpus:
 def _read_corpus_file(path: Path) -> dict[str, list[EncodedActions]]:
     try:
         data = json.loads(path.read_bytes())
-        check_format_version(
-            data.get("version", IMPLICIT_FORMAT_VERSION), CORPUS_VERSION, str(path)
-        )
+        version = data.get("version", IMPLICIT_FORMAT_VERSION)
+        check_format_version(version, CORPUS_VERSION, str(path))
         by_target: dict[str, list[EncodedActions]] = data["ways"]
+        if version == 1:
+            by_target = {present_name(target): each for target, each in by_target.items()}
         items = (
             item for sequences in by_target.values() for sequence in sequences for item in sequence
         )
         if data["format"] == CORPUS_FORMAT_NAME and all(isinstance(item, dict) for item in items):
-            return {present_name(target): sequences for target, sequences in by_target.items()}
+            return by_target
     except OSError as error:
         raise BadInput(f"{path}: cannot be read: {error.strerror}") from None
     except (ValueError, LookupError, TypeError, AttributeError, RecursionError):
@@ -165,6 +167,5 @@ def write_corpus(folder: Path, corpus: Corpus) -> None:
         merged = merge_corpora(
             {name: _read_corpus_file(path)} if path.exists() else {}, {name: by_target}
         )
-        ways = {released_name(target): each for target, each in merged[name].items()}
-        data = {"format": CORPUS_FORMAT_NAME, "version": CORPUS_VERSION, "ways": ways}
+        data = {"format": CORPUS_FORMAT_NAME, "version": CORPUS_VERSION, "ways": merged[name]}
         replace_file(path, json.dumps(data) + "\n")

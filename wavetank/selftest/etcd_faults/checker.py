@@ -23,7 +23,6 @@ from wavetank.invariants.etcd.specification import KeySpace
 from wavetank.invariants.histories.conflict import find_minimal_conflict
 from wavetank.invariants.histories.offline import check_linearizability
 from wavetank.invariants.plurals import first_items
-from wavetank.invariants.renamed import present_name
 from wavetank.model.etcd.call import InFlightCall
 from wavetank.model.etcd.mvcc import Event
 from wavetank.model.etcd.observed import (
@@ -147,9 +146,7 @@ def check_history(lines: Sequence[HistoryLine]) -> LiveResult:
         revision=1 + max(map(len, stored.values()), default=0),
         resumed=len(opened) - len(set(opened)),
         expired=len(list(entries_for_operation(lines, "lease-gone"))),
-        promises=tuple(
-            _summarize_guarantee(present_name(name), found) for name, found in violations.items()
-        ),
+        promises=tuple(_summarize_guarantee(name, found) for name, found in violations.items()),
         undecided=tuple(undecided),
         explanation=tuple(explain_divergence(lines)),
         interrupted=any(entries_for_operation(lines, "interrupted")),

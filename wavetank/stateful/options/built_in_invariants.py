@@ -21,7 +21,6 @@ from wavetank.core.support.model_checks import check_model_given
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, Kind, is_user_declared
 from wavetank.invariants.own.tracking import registered_controllers
-from wavetank.invariants.renamed import present_name
 from wavetank.model.interface import Model
 from wavetank.stateful.options.definitions import MachineDefinitions
 from wavetank.stateful.options.machine_options import MachineOptions
@@ -181,8 +180,7 @@ def _select_invariants(options: MachineOptions, available: Sequence[Invariant]) 
     known = set[str]().union(*map(names, available))
 
     def listed(option: str, value: Sequence[str]) -> set[str]:
-        given = [value] if isinstance(value, str) else value
-        chosen = {name if name in known else present_name(name) for name in given}
+        chosen = {value} if isinstance(value, str) else set(value)
         for name in sorted(chosen - known):
             raise BadInput(
                 f"{option}: unknown invariant or component {name!r}{did_you_mean(name, known)}; "

@@ -34,7 +34,6 @@ from wavetank.core.traces.first_release.recognition import (
     OBJECT_LIST_FIELDS,
 )
 from wavetank.core.traces.trace import TRACE_VERSION, Trace
-from wavetank.invariants.renamed import present_name
 from wavetank.model.cluster.process_actions import CatchUp, Receive, Relist
 from wavetank.model.cluster.servers import etcd_catch_up_actions
 from wavetank.model.interface import Action
@@ -52,8 +51,7 @@ _PositionResolver = Callable[[Any, Action], Action]
 
 def migrate_trace(parts: JsonFields, load: Callable[[JsonFields], Trace], where: str) -> Trace:
     """Return the trace for the JSON fields of an old one. ``load`` reads the present format."""
-    invariant = present_name(parts["invariant"])
-    parts = parts | {"version": TRACE_VERSION, "digests": [], "invariant": invariant}
+    parts = parts | {"version": TRACE_VERSION, "digests": []}
     model, config = parts["layer"], parts["config"]
     if model == "kube":
         config = _migrate_config(config, where, "$.config")

@@ -24,13 +24,20 @@ from typing import IO, Any
 
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.platforms import require_posix
+from wavetank.core.traces.former_names import present_name
 from wavetank.search.explore.search.parent_log import RECORD_STRUCT, Frontier, ParentLog
 from wavetank.version import __version__
 
 CHECKPOINT_FILE = "checkpoint"
 
-CHECKPOINT_VERSION = 2
-"""The file format. Format 1, of wavetank 0.1.0, recorded neither itself nor the release."""
+CHECKPOINT_VERSION = 3
+"""The file format.
+
+Format 2 has the former names of invariants. Format 1, of wavetank 0.1.0, also recorded neither
+itself nor the release.
+"""
+
+FIRST_VERSION_WITH_PRESENT_NAMES = 3
 
 
 class Checkpoint:
@@ -97,6 +104,11 @@ class Checkpoint:
             raise self._error(
                 "the checkpoint was written by a newer wavetank; upgrade, or use a new directory"
             )
+        if header.get("version", 1) < FIRST_VERSION_WITH_PRESENT_NAMES:
+            header["about"]["invariants"] = [
+                name if name in self.about["invariants"] else present_name(name)
+                for name in header["about"]["invariants"]
+            ]
         self.inherited, self.inherited_from = header.get("inherited", (0, ""))
         release = header.get("wavetank", "0.1.0")
         differing = _differing_keys(header["about"], self.about)
