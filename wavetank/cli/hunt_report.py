@@ -33,10 +33,8 @@ from wavetank.core.support.brief import as_requested, joined, with_brief
 from wavetank.core.support.secret_texts import format_json
 from wavetank.core.traces.replay import invariant_level_of
 from wavetank.core.traces.saving import SaveResult, save_traces
-from wavetank.core.variants.renamed import released_variant
 from wavetank.invariants.invariant import Kind
 from wavetank.invariants.plurals import format_count
-from wavetank.invariants.renamed import invariant_json_keys, name_list_json_keys
 from wavetank.report.hunt_summary import (
     format_hunt_coverage,
     format_hunt_summary,
@@ -186,7 +184,7 @@ def _to_json(
         "small_steps": result.small_steps,
         "seconds": round(result.seconds, 3),
         "actions": result.kinds,
-        **name_list_json_keys("never_reached", "unreached_targets", result.unreached),
+        "never_reached": list(result.unreached),
         **hunt_coverage_to_json(result),
         "never_changed": list(result.unchanged),
         "interrupted": result.interrupted,
@@ -199,7 +197,7 @@ def _to_json(
         ),
         "counterexamples": [
             {
-                **invariant_json_keys(trace.invariant),
+                "invariant": trace.invariant,
                 "level": invariant_level_of(trace).value,
                 "verdict": trace.verdict,
                 "evidence": list(trace.evidence),
@@ -207,8 +205,7 @@ def _to_json(
                 "story": [action.sentence() for action in trace.actions],
                 "pattern": list(cause.pattern),
                 "times": cause.times,
-                "variant": released_variant(result.model, cause.variant),
-                "variant_name": cause.variant,
+                "variant": cause.variant,
                 "harm": harm and impact_search_to_json(harm),
             }
             for cause, trace, harm in zip(result.causes, result.traces, harms, strict=True)

@@ -36,11 +36,11 @@ def test_rollout_without_one_of_its_controllers_is_no_violation(controller):
 @pytest.mark.parametrize(
     ("variant", "controller"),
     [
-        ("updates", "statefulset-controller"),
-        ("updates", "daemonset-controller"),
-        ("updates", "scheduler"),
-        ("disks", "persistentvolume-binder-controller"),
-        ("disks", "attachdetach-controller"),
+        ("update_strategies", "statefulset-controller"),
+        ("update_strategies", "daemonset-controller"),
+        ("update_strategies", "scheduler"),
+        ("delayed_volume_binding", "persistentvolume-binder-controller"),
+        ("delayed_volume_binding", "attachdetach-controller"),
     ],
 )
 def test_workload_without_one_of_its_controllers_is_no_violation(variant, controller):

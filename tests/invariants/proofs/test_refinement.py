@@ -53,7 +53,7 @@ def hunt_refinement(model, config, steps, defect=None):
         ("raft", "replication", 600),
         ("raft", "torn-writes", 400),
         ("raft", "lagging-follower-async-writes", 400),
-        ("kube", "budgets", 500),
+        ("kube", "pdb_drains", 500),
     ],
 )
 def test_the_model_refines_the_proofs(model, variant, steps):

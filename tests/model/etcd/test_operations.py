@@ -223,7 +223,7 @@ MISTAKES: list[tuple[str, str, Any, str, tuple[Action, ...]]] = [
         "etcd_rejects_exactly_forbidden_requests",
         "permissions.txn_operations_to_check",
         lambda txn: txn.success,
-        "restrictions",
+        "auth permissions",
         (AskAfterTask(ONE, 1, "let clients only read"),),
     ),
     (
