@@ -28,6 +28,11 @@ from wavetank.programs.serve.session import Session
 from wavetank.search.hunts.budget import Budget
 
 
+def test_a_hunt_rejects_an_unknown_invariant(tmp_path):
+    with pytest.raises(BadInput, match="unknown invariant 'no_object_is_created_twice'"):
+        hunt_for(tmp_path, "", invariants=["no_object_is_created_twice"])
+
+
 def test_creations_get_every_fault_before_a_frequent_patch_does():
     counts = {
         (WRITE_CATEGORY, "PATCH /a"): 14,
