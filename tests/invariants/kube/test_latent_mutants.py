@@ -61,7 +61,7 @@ MISTAKES = {
         [Apply("Deployment default/web#2")],
     ),
     "daemonset_keeps_up_to_date_pod": (
-        warmed_up_config("daemonset_updates", taints=(Taint("maintenance", "", "NoSchedule"),)),
+        warmed_up_config("daemons", taints=(Taint("maintenance", "", "NoSchedule"),)),
         "controllers.daemon_set.planning.node_should_run_daemon_pod",
         lambda owner, node: (not node.spec.taints,) * 2,
         [TaintNode("n1"), DeletePod("default/web-2")],

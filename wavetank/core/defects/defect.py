@@ -6,7 +6,7 @@ versions of them; ``wavetank.core.defects.bank.put_back`` swaps them in and out.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import Any
 
 from attrs import field
@@ -24,6 +24,10 @@ class Replacement:
     module: str
     function: str
     by: Callable[..., Any]
+
+
+def _names(names: Iterable[str]) -> tuple[str, ...]:
+    return tuple(names)
 
 
 @frozen(kw_only=True)
@@ -51,8 +55,8 @@ class Defect:
     title: str
     source: str
     model: str
-    breaks: tuple[str, ...] = field(converter=tuple)
-    breaks_of_kubernetes: tuple[str, ...] = field(default=(), converter=tuple)
+    breaks: tuple[str, ...] = field(converter=_names)
+    breaks_of_kubernetes: tuple[str, ...] = field(default=(), converter=_names)
     replaces: tuple[Replacement, ...] = ()
     edits: tuple[SourceEdit, ...] = ()
     faults: str = "none"
@@ -70,5 +74,5 @@ class Anomaly(Defect):
     nor accepted upstream, so a hunt of real binaries reports it instead of excusing it.
     """
 
-    holds: tuple[str, ...] = field(default=(), converter=tuple)
+    holds: tuple[str, ...] = field(default=(), converter=_names)
     is_bug: bool = False
