@@ -28,6 +28,11 @@ from wavetank.programs.serve.session import Session
 from wavetank.search.hunts.budget import Budget
 
 
+def test_a_hunt_rejects_an_unknown_invariant(tmp_path):
+    with pytest.raises(BadInput, match="unknown invariant 'no_object_is_created_twice'"):
+        hunt_for(tmp_path, "", invariants=["no_object_is_created_twice"])
+
+
 def test_creations_get_every_fault_before_a_frequent_patch_does():
     counts = {
         (WRITE_CATEGORY, "PATCH /a"): 14,
@@ -91,10 +96,10 @@ def test_a_script_with_two_findings_and_one_selected_invariant(tmp_path, capsys)
         return json.loads(capsys.readouterr().out)["counterexamples"]
 
     same_end = "operator_converges_to_fault_free_state"
-    both = [each["invariant_name"] for each in findings("--findings", "2")]
+    both = [each["invariant"] for each in findings("--findings", "2")]
     assert both == ["operator_leaves_no_orphaned_objects", same_end]
     (selected,) = findings("--invariant", same_end, "--findings", "1")
-    assert selected["invariant_name"] == same_end
+    assert selected["invariant"] == same_end
     assert any("raises AssertionError: no map (" in line for line in selected["story"])
 
 
