@@ -31,8 +31,6 @@ from traceback import extract_tb, walk_tb
 from types import CodeType
 from typing import Any, ParamSpec, TypeVar
 
-from wavetank.model.api.condition_status import TruthErrorGuard
-
 P = ParamSpec("P")
 R = TypeVar("R")
 
@@ -129,8 +127,7 @@ def noting_misleading_truth(target: Callable[..., object]) -> Callable[..., obje
 
     @wraps(target)
     def check(*arguments: Any) -> object:
-        with TruthErrorGuard():
-            result = target(*arguments)
+        result = target(*arguments)
         if result:
             vars(check)["misleading_truth"] = describe_misleading_truth(target, result)
         return result
@@ -162,8 +159,7 @@ def wrap_with_validation(
     def check(*arguments: Any) -> Generator[str, None, Any]:
         nonlocal may_assert
         try:
-            with TruthErrorGuard():
-                result = function(*arguments)
+            result = function(*arguments)
             if not isinstance(result, Generator):
                 if result is None or is_monitor:
                     # Not at the declaration, because a helper may be defined below it.
@@ -192,8 +188,7 @@ def wrap_with_validation(
         messages = iter(result)
         while True:
             try:
-                with TruthErrorGuard():
-                    message = next(messages)
+                message = next(messages)
             except StopIteration as end:
                 return end.value
             frame = getattr(result, "gi_frame", None)

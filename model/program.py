@@ -33,7 +33,6 @@ from weakref import finalize, ref
 
 from attrs import field
 
-from wavetank.model.api.condition_status import TruthErrorGuard
 from wavetank.model.digest import DIGEST_AS_FUNCTION_NAME
 from wavetank.model.type_structure import TYPE_METADATA_KEY
 from wavetank.model.values import frozen
@@ -286,8 +285,7 @@ def _advance_generator(
     answer: Any,
 ) -> SuspendedProgram[Any, Any, Any] | FinishedProgram[Any]:
     try:
-        with TruthErrorGuard():
-            request = generator.send(answer)
+        request = generator.send(answer)
     except StopIteration as end:
         return FinishedProgram(end.value)
     except Exception as error:

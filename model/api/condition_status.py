@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import TYPE_CHECKING, ClassVar, NoReturn
+from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from wavetank.model.api.meta import Condition
@@ -20,35 +20,6 @@ class ConditionTruthError(TypeError):
     ``if found:`` can mean "is present" or "is True", and either guess could skip an assertion.
     """
 
-    latest: ClassVar[ConditionTruthError | None] = None
-    """The last one raised. It serves only :class:`TruthErrorGuard`."""
-
-
-def refuse_truth_value(subject: str, advice: str) -> NoReturn:
-    """Raise :class:`ConditionTruthError`."""
-    __tracebackhide__ = True
-    ConditionTruthError.latest = ConditionTruthError(f"{subject} has no truth value; {advice}")
-    raise ConditionTruthError.latest
-
-
-class TruthErrorGuard:
-    """Raises a block's :class:`ConditionTruthError` at its end, even if a handler has caught it."""
-
-    __slots__ = ("_earlier",)
-
-    def __enter__(self) -> None:
-        self._earlier = ConditionTruthError.latest
-
-    def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
-        __tracebackhide__ = True
-        latest = ConditionTruthError.latest
-        if latest is None or latest is self._earlier or not isinstance(error, Exception | None):
-            return
-        while error is not None and error is not latest:
-            error = error.__cause__
-        if error is None:  # the block reports neither it nor an error that wraps it
-            raise latest
-
 
 class ConditionStatus(str):
     """The status of a condition as text. It has no truth value, since "False" would be true."""
@@ -57,10 +28,10 @@ class ConditionStatus(str):
 
     def __bool__(self) -> bool:
         __tracebackhide__ = True
-        refuse_truth_value(
-            f'the status of a condition, here "{self}",',
+        raise ConditionTruthError(
+            f'the status of a condition, here "{self}", has no truth value; '
             'compare it, as in `.status == "True"` or `node.status.ready == "True"`, '
-            "or write `is_condition_true(conditions, type)`",
+            "or write `is_condition_true(conditions, type)`"
         )
 
     def __eq__(self, other: object) -> bool:

@@ -5,14 +5,10 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator, Mapping
 from contextlib import AbstractContextManager
-from typing import TYPE_CHECKING
 
 from wavetank.core.support.brief import detail
 from wavetank.invariants.feasibility.z3_checks import Z3Check, recording_questions
 from wavetank.stateful.options.machine_options import MachineOptions
-
-if TYPE_CHECKING:
-    pass
 
 NO_QUESTIONS = (
     "confirm_with_z3 had no effect, because no placement question was asked; "
