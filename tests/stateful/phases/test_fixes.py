@@ -203,7 +203,7 @@ def test_trials_leave_no_trace(app, tmp_path, capsys):
 
 @pytest.mark.parametrize("value", [-1, "soon", True, float("nan")])
 def test_an_invalid_limit_is_reported_before_any_failure(app, value):
-    with pytest.raises(BadInput, match="fix_seconds: expected (CPU seconds|a number)"):
+    with pytest.raises(BadInput, match=r"fix_seconds: expected (CPU seconds|a number)"):
         run_test(with_claim(app(deployment()), fix_seconds=value))
 
 
