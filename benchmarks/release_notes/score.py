@@ -3,7 +3,7 @@
     python benchmarks/release_notes/score.py BUG_FOLDER [ID...] --checkout DIR --seed N --seconds 30
 
 Each ``u*.py`` file defines a ``DEFECT``. A fresh process injects it, and runs the search of
-``wavetank hunt --model kube --jobs 1`` on a CPU clock, without shrinking. The search is not told
+``wavetank hunt --model kube --jobs 1`` on a CPU clock, without shrinking. The search does not know
 that there is a bug. A finding counts only if its invariant holds when the clean model replays it.
 The bugs quote the source of this release. To score another release, use its own ``benchmarks/``.
 
