@@ -98,7 +98,7 @@ def ghost(
 def with_qualified_name(declared: Ghost[V]) -> Ghost[V]:
     """Give a built-in ghost variable a name that no user's function can have.
 
-    Each new one needs this, because a program of an earlier release may use its plain name.
+    Each new one needs this, because a user's ghost variable may already have its plain name.
     """
     return evolve(declared, name=f"wavetank.{declared.name}")
 

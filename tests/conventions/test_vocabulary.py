@@ -28,6 +28,7 @@ RETIRED_WORDS = {
 """A pattern for the forms of each retired word, and the words to use instead."""
 
 EXEMPT_PATHS = {
+    "tests/conventions/test_preferred_words.py": "it searches the public API for these words",
     "tests/compat/": "it has the files of earlier releases",
 }
 EXEMPT_PHRASES = {

@@ -222,8 +222,7 @@ def test_the_resource_version_and_the_bootstrap_objects_can_be_read(start):
     patch = {"metadata": {"resourceVersion": metadata["resourceVersion"], "labels": LABELS}}
     assert cluster.kubectl.patch("service/web", patch)
     assert (
-        cluster.state.get("Service", "web").metadata.rest["resourceVersion"]
-        > metadata["resourceVersion"]
+        cluster.state.get("Service", "web").metadata.resource_version > metadata["resourceVersion"]
     )
     assert cluster.state.get("PriorityClass", "system-node-critical").value == 2_000_001_000
     assert not cluster.state.objects("PriorityClass")

@@ -15,7 +15,6 @@ from wavetank.stateful import FullMachine, KubeMachine
 
 def version(obj):
     text = obj.metadata.resource_version
-    assert text == obj.metadata.rest["resourceVersion"] == obj.metadata.rest.get("resourceVersion")
     assert text == encode_object(obj)["metadata"]["resourceVersion"]
     return int(text)
 

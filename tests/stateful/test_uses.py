@@ -125,7 +125,7 @@ def test_code_that_is_not_read_permits_no_reduction(spelt, spelling):
     "read",
     [
         lambda state: state.get("Service", "web").metadata.resource_version,
-        lambda state: state.get("Service", "web").metadata.rest["resourceVersion"],
+        lambda state: state.get("Service", "web").metadata.resource_version,
         lambda state: state.objects("Event")[0].metadata.name,
     ],
 )

@@ -111,15 +111,15 @@ def test_an_option_can_change_between_two_calls_of_a_given_test():
         ("user_operations", ["scale"]),
     ],
 )
-def test_an_option_on_an_instance_gets_a_warning_even_if_it_is_read(web, name, value):
+def test_an_option_on_an_instance_is_an_error_even_if_it_is_read(web, name, value):
     class Own(web):
         def __init__(self):
             super().__init__()
             setattr(self, name, value)
             self.read = self.max_disturbances, self.clusters, self.defect, self.user_operations
 
-    with pytest.warns(WeakPassWarning, match=f"{name} is set on the instance, where it has no"):
-        assert "timelines" in run_test(Own)
+    with pytest.raises(BadInput, match=f"Own: {name} is set on the instance, where it has no"):
+        run_test(Own)
 
 
 def test_only_the_test_of_a_class_validates_its_options(web):
