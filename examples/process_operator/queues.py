@@ -16,20 +16,22 @@ import time
 from http.client import HTTPConnection, HTTPException
 from pathlib import Path
 from typing import Any
+from urllib.parse import urlsplit
 
 QUEUES = "/apis/example.com/v1/queues"
 
 KUBECONFIG = json.loads(Path(os.environ["KUBECONFIG"]).read_bytes())
-SERVER = KUBECONFIG["clusters"][0]["cluster"]["server"].removeprefix("http://")
+SERVER = urlsplit(KUBECONFIG["clusters"][0]["cluster"]["server"])
 
 
 def request(method: str, path: str, body: Any = None) -> Any:
     """Send a request until the API server handles it. Return the first JSON value in its answer."""
     while True:
-        connection = HTTPConnection(SERVER)
+        connection = HTTPConnection(SERVER.netloc)
         try:
             data = None if body is None else json.dumps(body)
-            connection.request(method, path, data, {"Content-Type": "application/json"})
+            headers = {"Content-Type": "application/json"}
+            connection.request(method, SERVER.path + path, data, headers)
             response = connection.getresponse()
             if response.status < 500 and response.status != 429:
                 return json.loads(response.readline() or "{}")

@@ -7,6 +7,7 @@ import sys
 from contextlib import contextmanager
 from http.client import HTTPConnection
 from threading import Thread
+from urllib.parse import urlsplit
 
 import pytest
 from attrs import evolve
@@ -36,8 +37,9 @@ def viewer_server(trace, folder):
         server.shutdown()
 
 
-def request(port, method, path, body=None, **headers):
-    connection = HTTPConnection("127.0.0.1", port, timeout=HANG_SECONDS)
+def request(url, method, path, body=None, **headers):
+    connection = HTTPConnection(urlsplit(url).netloc, timeout=HANG_SECONDS)
+    path = urlsplit(url).path.rstrip("/") + path
     connection.request(method, path, body, {"Content-Type": "application/json", **headers})
     response = connection.getresponse()
     return response.status, response.read().decode()
@@ -87,13 +89,33 @@ def test_a_fault_limit_can_be_raised():
         assert "crash" in [group["name"] for group in options["groups"] if group["fault"]]
 
 
+def test_the_server_needs_its_secret_path_and_never_tells_it(tmp_path):
+    with viewer_server(empty_trace("raft", model_named("raft").config()), tmp_path) as server:
+        bare, _, secret = server.url.rstrip("/").rpartition("/")
+        body = json.dumps({"at": 0, "version": server.session.version})
+        refused = [
+            request(url, *rest)
+            for url in (bare, f"{bare}/{secret[:-1]}")
+            for rest in (("GET", "/"), ("POST", "/api/save", body))
+        ]
+        assert [code for code, _ in refused] == [401] * 4 and not list(tmp_path.iterdir())
+        others = [
+            request(bare, "GET", "/", Host="example.test"),
+            request(server.url, "GET", "/missing"),
+            request(server.url, "GET", "/"),
+        ]
+        assert [code for code, _ in others] == [403, 404, 200]
+        assert not any(secret in text for _, text in refused + others)
+
+
 def test_the_server_refuses_foreign_and_malformed_requests(tmp_path):
     with viewer_server(
         empty_trace("raft", model_named("raft").config()), tmp_path / "traces"
     ) as server:
         address, port = server.server_address
         assert address == "127.0.0.1"
-        assert request(port, "GET", "/")[0] == 200
+        url = server.url
+        assert request(url, "GET", "/")[0] == 200
         body = json.dumps({"at": 0, "version": server.session.version})
         for headers in (
             {"Host": "example.test"},
@@ -102,11 +124,11 @@ def test_the_server_refuses_foreign_and_malformed_requests(tmp_path):
             {"Origin": "null"},
             {"Origin": f"http://127.0.0.1:{port + 1}"},
         ):
-            assert request(port, "GET", "/", **headers)[0] == 403
-            assert request(port, "POST", "/api/save", body, **headers)[0] == 403
-        assert request(port, "POST", "/api/save", body, **{"Content-Type": "text/plain"})[0] == 400
-        assert request(port, "POST", "/api/save", "{")[0] == 400
-        assert request(port, "GET", "/pyproject.toml")[0] == 404
+            assert request(url, "GET", "/", **headers)[0] == 403
+            assert request(url, "POST", "/api/save", body, **headers)[0] == 403
+        assert request(url, "POST", "/api/save", body, **{"Content-Type": "text/plain"})[0] == 400
+        assert request(url, "POST", "/api/save", "{")[0] == 400
+        assert request(url, "GET", "/pyproject.toml")[0] == 404
         for command, fields, error in (
             ("take", {"index": -1}, "no action -1"),
             ("take", {"index": "0"}, "int field 'index'"),
@@ -115,10 +137,10 @@ def test_the_server_refuses_foreign_and_malformed_requests(tmp_path):
             ("save", {"version": -1}, "another tab"),
         ):
             text = json.dumps(json.loads(body) | fields)
-            assert error in json.loads(request(port, "POST", f"/api/{command}", text)[1])["error"]
+            assert error in json.loads(request(url, "POST", f"/api/{command}", text)[1])["error"]
         assert not list(tmp_path.iterdir())
         named = json.dumps(json.loads(body) | {"path": str(tmp_path / "elsewhere.json")})
-        assert "Saved" in request(port, "POST", "/api/save", named)[1]
+        assert "Saved" in request(url, "POST", "/api/save", named)[1]
         assert [path.parent for path in tmp_path.rglob("*.json")] == [tmp_path / "traces"]
 
 
@@ -132,8 +154,8 @@ def test_the_command_serves_manifests_and_stops_on_ctrl_c(tmp_path):
         preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL),
     ) as process:
         try:
-            port = int(process.stdout.readline().split("127.0.0.1:")[1].split("/")[0])
-            assert "Deployment default/harbour" in request(port, "GET", "/")[1]
+            url = process.stdout.readline().split()[1]
+            assert "Deployment default/harbour" in request(url, "GET", "/")[1]
             process.send_signal(signal.SIGINT)
             assert process.wait(HANG_SECONDS) == 0
         finally:

@@ -7,7 +7,7 @@ async function post(command, fields) {
   const body = JSON.stringify({ at: view.step, version: data.session.version, ...fields });
   let response;
   try {
-    response = await fetch(`/api/${command}`, { method: "POST", headers: { "Content-Type": "application/json" }, body });
+    response = await fetch(`/${location.pathname.split("/")[1]}/api/${command}`, { method: "POST", headers: { "Content-Type": "application/json" }, body });
   } catch {
     throw new Error("The server has stopped. Start it again with wavetank show --interactive.");
   }

@@ -68,28 +68,28 @@ roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: operator}
 subjects: [{kind: ServiceAccount, name: default, namespace: default}]
 """
 DENIED_CLIENT = r"""
-import http.client, json, os, ssl, sys
+import http.client, json, os, ssl, sys, urllib.parse
 server = json.load(open(os.environ["KUBECONFIG"]))["clusters"][0]["cluster"]["server"]
-scheme, address = server.split("://")
+scheme, address, prefix, *_ = urllib.parse.urlsplit(server)
 for attempt in range(int(sys.argv[1])):
     api = http.client.HTTPConnection(address)
     if scheme == "https":
         api = http.client.HTTPSConnection(address, context=ssl._create_unverified_context())
-    api.request("GET", "/api/v1/nodes")
+    api.request("GET", prefix + "/api/v1/nodes")
     if api.getresponse().status == 403 and attempt:
         print("ERROR the cache does not sync", flush=True)
 sys.exit("stopping" + "\nmain.run\n\t/src/main.go:12" * 3)
 """
 HTTPS_CLIENT = """
-import base64, http.client, json, os, ssl, sys, time
+import base64, http.client, json, os, ssl, sys, time, urllib.parse
 cluster = json.load(open(os.environ["KUBECONFIG"]))["clusters"][0]["cluster"]
-scheme, address = cluster["server"].split("://")
+scheme, address, prefix, *_ = urllib.parse.urlsplit(cluster["server"])
 if scheme != "https":
     sys.exit("unsupported protocol")
 authority = base64.b64decode(cluster["certificate-authority-data"]).decode()
 api = http.client.HTTPSConnection(address, context=ssl.create_default_context(cadata=authority))
 body, headers = '{"metadata": {"name": "secure"}}', {"Content-Type": "application/json"}
-api.request("POST", "/api/v1/namespaces/default/configmaps", body, headers)
+api.request("POST", prefix + "/api/v1/namespaces/default/configmaps", body, headers)
 time.sleep(600)
 """
 

@@ -3,9 +3,11 @@
 import json
 import socket
 from typing import Any
+from urllib.parse import urlsplit
 
 import pytest
 
+from tests.programs.serve.webhook_server import secret_path
 from tests.support.clock import HANG_SECONDS
 from wavetank.programs.serve import Cluster
 
@@ -14,8 +16,8 @@ PODS = "/api/v1/namespaces/default/pods"
 
 def send_raw_bytes(cluster: Cluster, data: bytes) -> bytes:
     """What the server says to these bytes, until it closes the connection or has nothing more."""
-    host, _, port = cluster.url.removeprefix("http://").partition(":")
-    with socket.create_connection((host, int(port)), timeout=HANG_SECONDS) as connection:
+    url = urlsplit(cluster.url)
+    with socket.create_connection((url.hostname, url.port), timeout=HANG_SECONDS) as connection:
         connection.sendall(data)
         connection.shutdown(socket.SHUT_WR)
         parts = []
@@ -28,6 +30,7 @@ def send_request(
     cluster: Cluster, method: str, path: str, body: bytes = b"", kind: str = "application/json"
 ) -> tuple[int, Any]:
     """Code and data of the answer to one request."""
+    path = secret_path(cluster) + path
     head = f"{method} {path} HTTP/1.1\r\nHost: localhost\r\nContent-Type: {kind}\r\n"
     said = send_raw_bytes(cluster, f"{head}Content-Length: {len(body)}\r\n\r\n".encode() + body)
     top, _, content = said.partition(b"\r\n\r\n")
@@ -130,6 +133,7 @@ def test_truncated_request_closes_the_connection(cluster: Cluster) -> None:
 
 
 def test_watch_ends_when_its_client_disconnects(cluster: Cluster) -> None:
-    send_raw_bytes(cluster, f"GET {PODS}?watch=1 HTTP/1.1\r\nHost: localhost\r\n\r\n".encode())
+    head = f"GET {secret_path(cluster)}{PODS}?watch=1 HTTP/1.1\r\nHost: localhost\r\n\r\n"
+    assert send_raw_bytes(cluster, head.encode()).startswith(b"HTTP/1.1 200")
     cluster.settle()
     assert cluster.watches == ()

@@ -3,13 +3,13 @@
 import json
 import sys
 from contextlib import closing
-from http.client import HTTPConnection
 
 import pytest
 
 from tests.checks import small_inputs as small
 from tests.programs.serve.test_access import POD, PODS
 from tests.programs.serve.test_webhooks import MAPS, config_map_body
+from tests.programs.serve.webhook_server import connect, secret_path
 from wavetank.cli import main
 from wavetank.core.support.errors import BadInput
 from wavetank.programs.serve import serving
@@ -23,17 +23,17 @@ MANAGER = f"{SUITE}/manager"
 
 
 def status_code_of(cluster, method, path, body=None, **headers):
-    connection = HTTPConnection(cluster.url.removeprefix("http://"))
+    connection = connect(cluster)
     headers = {name.replace("_", "-"): value for name, value in headers.items()}
-    connection.request(method, path, body and json.dumps(body), headers)
+    connection.request(method, secret_path(cluster) + path, body and json.dumps(body), headers)
     code = connection.getresponse().status
     connection.close()
     return code
 
 
 def get(cluster, path):
-    with closing(HTTPConnection(cluster.url.removeprefix("http://"))) as connection:
-        connection.request("GET", path)
+    with closing(connect(cluster)) as connection:
+        connection.request("GET", secret_path(cluster) + path)
         return json.load(connection.getresponse())
 
 
@@ -83,7 +83,8 @@ def test_faults_need_no_name_but_a_name_that_no_client_has_is_undecided(capfd):
     program = (
         "import json, os, http.client; "
         "url = json.load(open(os.environ['KUBECONFIG']))['clusters'][0]['cluster']['server']; "
-        "c = http.client.HTTPConnection(url[7:]); c.request('GET', '/api/v1/pods'); c.getresponse()"
+        "host, path = url.split('/')[2:]; c = http.client.HTTPConnection(host); "
+        "c.request('GET', f'/{path}/api/v1/pods'); c.getresponse()"
     )
     serve, command = (
         ["serve", "--envtest", "--faults", "all"],

@@ -8,6 +8,7 @@ import struct
 from collections.abc import Iterator
 from itertools import islice
 from random import Random
+from urllib.parse import urlsplit
 from urllib.request import Request, urlopen
 
 import pytest
@@ -29,9 +30,10 @@ class Watcher:
     """A client that watches all notes."""
 
     def __init__(self, cluster: Cluster) -> None:
-        host, _, port = cluster.url.removeprefix("http://").partition(":")
-        self.connection = socket.create_connection((host, int(port)), timeout=HANG_SECONDS)
-        head = f"GET {NOTES}?watch=1 HTTP/1.1\r\nHost: localhost\r\nUser-Agent: watcher\r\n\r\n"
+        url = urlsplit(cluster.url)
+        self.connection = socket.create_connection((url.hostname, url.port), timeout=HANG_SECONDS)
+        target = f"{url.path}{NOTES}?watch=1"
+        head = f"GET {target} HTTP/1.1\r\nHost: localhost\r\nUser-Agent: watcher\r\n\r\n"
         self.connection.sendall(head.encode())
         assert self.connection.recv(15) == b"HTTP/1.1 200 OK"
 

@@ -13,6 +13,7 @@ from tests.programs.serve.webhook_server import (
     connect,
     patch_response,
     running_webhooks,
+    secret_path,
     send_request,
 )
 from tests.support.clock import HANG_SECONDS
@@ -260,7 +261,7 @@ def define_sites(cluster, client):
 def test_custom_resources_are_converted_for_every_verb(bare, hooks, tmp_path):
     define_sites(bare, hooks.serve("convert", convert))
     with closing(connect(bare)) as watching:
-        watching.request("GET", f"{V2}?watch=true")
+        watching.request("GET", f"{secret_path(bare)}{V2}?watch=true")
         events = watching.getresponse()
         assert (
             send_request(bare, "POST", V2, {"metadata": {"name": "a"}, "spec": {"replicas": 2}})[0]

@@ -9,14 +9,19 @@ from contextlib import closing, contextmanager
 from http.client import HTTPConnection, HTTPSConnection
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from unittest.mock import patch
+from urllib.parse import urlsplit
 
 import trustme
 
 from tests.support.clock import HANG_SECONDS
 
 
+def secret_path(cluster):
+    return urlsplit(cluster.url).path
+
+
 def connect(cluster):
-    address = cluster.url.partition("//")[2]
+    address = urlsplit(cluster.url).netloc
     if not cluster.authority:
         return HTTPConnection(address, timeout=HANG_SECONDS)
     context = ssl.create_default_context(cadata=cluster.authority)
@@ -25,6 +30,11 @@ def connect(cluster):
 
 def send_request(cluster, method, path, body=None, **headers):
     """Return the status code, the JSON body and the headers of a response."""
+    return send_to_port(cluster, method, secret_path(cluster) + path, body, **headers)
+
+
+def send_to_port(cluster, method, path, body=None, **headers):
+    """Send a request to the bare host and port."""
     media = "application/merge-patch+json" if method == "PATCH" else "application/json"
     with closing(connect(cluster)) as connection:
         content = None if body is None else json.dumps(body)

@@ -1,4 +1,4 @@
-"""Recognizes the bearer tokens that ``serve`` issues, so that no trace contains one."""
+"""Recognizes the API server's bearer tokens and secret paths, so that no trace contains one."""
 
 from __future__ import annotations
 
@@ -6,13 +6,20 @@ import re
 from base64 import b64decode, b64encode, urlsafe_b64encode
 
 from wavetank.core.support.secret_annotations import REDACTED
+from wavetank.core.support.secret_path import SECRET_PATH_MARK
 
 TOKEN_PREFIX = urlsafe_b64encode(b'{"alg":"RS256","kid":"wavetank"}').decode().rstrip("=") + "."
 """The JWT header with which every token starts."""
 
-_TOKEN = re.compile(re.escape(TOKEN_PREFIX) + r"[\w-]+\.[\w-]+", re.ASCII)
+_TOKEN = re.compile(
+    rf"{re.escape(TOKEN_PREFIX)}[\w-]+\.[\w-]+|{SECRET_PATH_MARK}\w{{32}}", re.ASCII
+)
 _BASE64 = re.compile(r"[A-Za-z0-9+/]{64,}={0,2}")
-_ENCODED_PREFIXES = tuple(b64encode(TOKEN_PREFIX[n : n + 39].encode()).decode() for n in range(3))
+_ENCODED_PREFIXES = tuple(
+    b64encode(prefix[n : n + length].encode()).decode()
+    for prefix, length in ((TOKEN_PREFIX, 39), (SECRET_PATH_MARK, 15))
+    for n in range(3)
+)
 """Base64 text that contains a token contains one of these, depending on the token's offset."""
 
 
@@ -20,7 +27,7 @@ def without_tokens(text: str) -> str:
     """Replace each token in the text, wherever a client has put it, also in base64."""
     if any(each in text for each in _ENCODED_PREFIXES):
         text = _BASE64.sub(lambda found: _without_encoded_tokens(found[0]), text)
-    return _TOKEN.sub(REDACTED, text) if TOKEN_PREFIX in text else text
+    return _TOKEN.sub(REDACTED, text) if TOKEN_PREFIX in text or SECRET_PATH_MARK in text else text
 
 
 def _without_encoded_tokens(text: str) -> str:

@@ -5,8 +5,13 @@ from __future__ import annotations
 import selectors
 import socket
 import ssl
+from base64 import b64encode
 from contextlib import suppress
+from secrets import compare_digest
 
+from attrs import evolve
+
+from wavetank.core.support.secret_path import new_secret_path, target_below
 from wavetank.programs.processes.connection import RequestHandler, ServerConnection
 from wavetank.programs.processes.host_loopback import LoopbackRelay
 from wavetank.programs.processes.tls import OptionalTls, TlsContextFactory
@@ -85,9 +90,18 @@ class HttpListener:
 
     ``proxy``, if set, gets those that are addressed to another server. With ``tls``, which returns
     a context, the port also serves HTTPS. ``relay`` forwards other ports in the same polls.
+
+    ``url`` and ``proxy_url`` contain a credential, unless the listener ``is_isolated`` in a network
+    namespace, which other users cannot reach.
     """
 
-    def __init__(self, ask: RequestHandler, tls: TlsContextFactory | None = None) -> None:
+    def __init__(
+        self,
+        ask: RequestHandler,
+        tls: TlsContextFactory | None = None,
+        *,
+        is_isolated: bool = False,
+    ) -> None:
         self._handle, self._tls = ask, tls
         self.proxy: RequestHandler | None = None
         self._socket = socket.create_server((HOST, 0), backlog=socket.SOMAXCONN)
@@ -95,15 +109,29 @@ class HttpListener:
         self._selector = selectors.DefaultSelector()
         self._selector.register(self._socket, selectors.EVENT_READ)
         self.relay = LoopbackRelay(self._selector)
-        self.url = f"http://{HOST}:{self._socket.getsockname()[1]}"
+        address = f"{HOST}:{self._socket.getsockname()[1]}"
+        self._secret_path = "" if is_isolated else new_secret_path()
+        self.url = f"http://{address}{self._secret_path}"
+        login = f"wavetank:{self._secret_path[1:]}"
+        self.proxy_url = self.url if is_isolated else f"http://{login}@{address}"
+        self._proxy_authorization = b"Basic " + b64encode(login.encode())
 
     def _dispatch(self, talk: ServerConnection, request: IncomingRequest) -> None:
         if self.proxy is not None and not request.target.startswith("/"):
-            self.proxy(talk, request)
+            headers = dict(request.headers)
+            given = headers.pop("proxy-authorization", "").encode()
+            if self._secret_path and not compare_digest(given, self._proxy_authorization):
+                refusal = error_response(407, "use the user and password in $http_proxy")
+                talk.answer(evolve(refusal, headers=(("Proxy-Authenticate", "Basic"),)))
+            else:
+                self.proxy(talk, evolve(request, headers=headers))
         elif why := cross_origin_refusal_reason(request.headers, "http"):
             talk.answer(error_response(403, why, "Forbidden"))
+        elif target := target_below(self._secret_path, request.target):
+            self._handle(talk, evolve(request, target=target))
         else:
-            self._handle(talk, request)
+            why = "Unauthorized: use the kubeconfig's whole address, with its path"
+            talk.answer(error_response(401, why, "Unauthorized"))
 
     def poll(self, seconds: float) -> bool:
         """Wait up to ``seconds`` for traffic, and process it. Return whether there was any."""

@@ -1,8 +1,8 @@
 """One HTTP client connection. Each request is answered before the next is processed.
 
 This module transfers bytes and enforces limits; it has no API logic. A slow reader is sent nothing
-more until it catches up. A client whose request is malformed, too large or too slow gets a Status,
-and the connection is closed.
+more until it catches up. A client whose request is malformed, too large, too slow or without a
+credential gets a Status, and the connection is closed. Such a request has no effect on the cluster.
 """
 
 from __future__ import annotations
@@ -41,6 +41,9 @@ class ConnectionHandler(Protocol):
 
     def joined(self, connection: Connection) -> ServerResponse | None:
         """Register a new connection. Return an error response if there are too many."""
+
+    def authenticate(self, request: IncomingRequest) -> IncomingRequest:
+        """Return the request to answer. Raises :class:`BadRequestError` if it is refused."""
 
     def answer(
         self, request: IncomingRequest
@@ -135,6 +138,8 @@ class Connection(asyncio.Protocol):
             return
         try:
             request = self._requests.next()
+            if request is not None:
+                request = self._server.authenticate(request)
         except BadRequestError as refused:
             self.refuse(refused.answer)
             return

@@ -137,7 +137,7 @@ class BadRequestError(Exception):
 
 def error_response(code: int, message: str, reason: str | None = None) -> ServerResponse:
     """Return an error response with a Status body."""
-    return _from_model_response(failure_response(code, message, reason))
+    return from_model_response(failure_response(code, message, reason))
 
 
 def _json_response(code: int, data: Any, content_type: str = JSON_MEDIA_TYPE) -> ServerResponse:
@@ -148,7 +148,7 @@ def _dump_json(data: Any) -> bytes:
     return json.dumps(data, separators=(",", ":"), ensure_ascii=False).encode()
 
 
-def _from_model_response(response: HttpResponse) -> ServerResponse:
+def from_model_response(response: HttpResponse) -> ServerResponse:
     """Convert the model's response to an :class:`ServerResponse` without changing its format."""
     body = b"" if response.body is None else encode_body(response.body)
     return ServerResponse(response.code, body, headers=tuple(response.headers.items()))
@@ -185,7 +185,7 @@ def handle_request(
         return error_response(405, f"unsupported HTTP method {request.method[:20]!r}")
     user = effective_user(session.plane, request.user, request.headers)
     if isinstance(user, HttpResponse):
-        return _from_model_response(user)
+        return from_model_response(user)
     if user is not None:
         request = evolve(request, user=user)
         if not _is_handled_by_model(path):
@@ -194,7 +194,7 @@ def handle_request(
             is_stream = access.resource in ("pods/exec", "pods/attach", "pods/portforward")
             for each in (access, access._replace(verb="create")) if is_stream else (access,):
                 if forbidden := check_authorization(stored_rbac_policy(session.plane), user, each):
-                    return _from_model_response(forbidden)
+                    return from_model_response(forbidden)
     accept = request.headers.get("accept", "")
     form = negotiate_format(accept)
     if path == "/openapi/v2" and openapi.PROTOBUF_V2_MEDIA_TYPE in accept.replace("@", "."):
@@ -348,7 +348,7 @@ def _serve_token_request(
     sent = _parse_posted_object(request, "TokenRequest")
     issued = tokens.request(session.plane, namespace, name, freeze(sent["spec"]))
     if isinstance(issued, HttpResponse):
-        return _from_model_response(issued)
+        return from_model_response(issued)
     head = {"kind": "TokenRequest", "apiVersion": "authentication.k8s.io/v1"}
     return _json_response(201, head | {"metadata": {"name": name, "namespace": namespace}} | issued)
 
@@ -371,7 +371,7 @@ def _serve_review(
     else:
         return error_response(501, UNSUPPORTED_SUBRESOURCES["token"], "NotImplemented")
     if isinstance(status, HttpResponse):
-        return _from_model_response(status)
+        return from_model_response(status)
     return _json_response(201, head | echoed | {"status": status})
 
 
@@ -458,7 +458,7 @@ def _serve_resource(
     )
     answer = session.call(call)
     if not isinstance(answer, str) and (not form.kind or answer.code >= 400 or answer.body is None):
-        return _from_model_response(answer)
+        return from_model_response(answer)
     parameters = parse_query(query)
     include = parameters.get("includeObject", "Metadata")
     if isinstance(answer, str):

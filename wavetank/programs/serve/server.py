@@ -15,6 +15,7 @@ from time import monotonic
 
 from attrs import evolve
 
+from wavetank.core.support.secret_path import new_secret_path, target_below
 from wavetank.model.apiserver.admission.recorded_replies import PendingWebhookCall, WebhookReply
 from wavetank.model.apiserver.rendering import HttpResponse
 from wavetank.model.apiserver.watching import WatchEvent
@@ -24,11 +25,13 @@ from wavetank.programs.serve.cross_origin import cross_origin_refusal_reason
 from wavetank.programs.serve.fault_schedule import FaultSchedule
 from wavetank.programs.serve.faults import FaultInjector
 from wavetank.programs.serve.handler import (
+    BadRequestError,
     IncomingRequest,
     ServerResponse,
     WatchStream,
     encode_watch_events,
     error_response,
+    from_model_response,
     handle_request,
 )
 from wavetank.programs.serve.session import Session
@@ -78,8 +81,10 @@ class SessionServer:
     """The HTTP server for a session, which uses simulated seconds where this uses real ones.
 
     ``pace`` says how simulated time advances, and ``fate`` is the fault schedule, if any. With a
-    ``tls`` context it serves HTTPS and requires tokens. ``webhook_services`` has the loopback port
-    of each webhook Service. ``allow_hosts`` are further names of the server.
+    ``tls`` context it serves HTTPS. ``webhook_services`` has the loopback port of each webhook
+    Service. ``allow_hosts`` are further names of the server.
+
+    It answers only requests that start with its ``secret_path``, or carry one of its ``tokens``.
     """
 
     def __init__(
@@ -95,7 +100,8 @@ class SessionServer:
     ) -> None:
         self._hosts = allow_hosts
         self.scheme, self._tls = "http" if tls is None else "https", tls
-        self.tokens = TokenIssuer(is_required=tls is not None)
+        self.tokens = TokenIssuer()
+        self.secret_path = new_secret_path()
         self._webhooks = WebhookCaller(session, webhook_services or {})
         self._active_webhook_calls = 0
         self.session, self.pace = session, pace
@@ -322,17 +328,25 @@ class SessionServer:
 
     # -- Requests ---------------------------------------------------------------------------------
 
+    def authenticate(self, request: IncomingRequest) -> IncomingRequest:
+        """Return the request with its user and without the secret path, or raise its refusal."""
+        if why := cross_origin_refusal_reason(request.headers, self.scheme, self._hosts):
+            raise BadRequestError(error_response(403, why, "Forbidden"))
+        target = target_below(self.secret_path, request.target)
+        user = self.tokens.user_of(
+            self.session.plane,
+            request.headers.get("authorization", ""),
+            has_secret_path=target is not None,
+            is_tls=self._tls is not None,
+        )
+        if isinstance(user, HttpResponse):
+            raise BadRequestError(from_model_response(user))
+        return evolve(request, target=target or request.target, user=user)
+
     def answer(
         self, request: IncomingRequest
     ) -> ResponseOrStream | Callable[[], Awaitable[ResponseOrStream]]:
-        """Authenticate and handle a request, or return a function that calls its webhooks first."""
-        if why := cross_origin_refusal_reason(request.headers, self.scheme, self._hosts):
-            return error_response(403, why, "Forbidden")
-        if self.tokens.is_required or "authorization" in request.headers:
-            user = self.tokens.user_of(self.session.plane, request.headers.get("authorization", ""))
-            if isinstance(user, HttpResponse):
-                return error_response(user.code, "Unauthorized", "Unauthorized")
-            request = evolve(request, user=user)
+        """Handle a request, or return a function that calls its webhooks first."""
         answer = self._handle(request, ())
         if isinstance(answer, PendingWebhookCall):
             return partial(self._after_webhooks, request, answer)

@@ -11,6 +11,7 @@ import json
 import secrets
 from base64 import urlsafe_b64encode
 from collections.abc import Sequence
+from hashlib import sha256
 from time import time
 from typing import Any
 
@@ -37,6 +38,12 @@ DEFAULT_AUDIENCE = "https://kubernetes.default.svc.cluster.local"
 MIN_SECONDS, DEFAULT_SECONDS, MAX_SECONDS = 600, 3600, 2**32
 _BOUND_OBJECT_KINDS = ("Node", "Pod", "Secret")
 _UNAUTHORIZED = failure_response(401, "Unauthorized", "Unauthorized")
+_NO_CREDENTIAL = failure_response(
+    401,
+    "Unauthorized: use wavetank's kubeconfig, or its whole address with the secret path. A client "
+    "that drops the path, such as kubectl get --raw, needs wavetank serve --tls",
+    "Unauthorized",
+)
 
 
 @frozen
@@ -57,13 +64,11 @@ class _TokenClaims:
 class TokenIssuer:
     """The tokens of one server.
 
-    With ``is_required``, a request without a token is anonymous and one with an unknown token is
-    refused. Otherwise both are an administrator's.
+    Tokens are kept as digests, so the time of a look-up says nothing about a valid one.
     """
 
-    def __init__(self, *, is_required: bool = False) -> None:
-        self.is_required = is_required
-        self._grants: dict[str, _TokenClaims] = {}
+    def __init__(self) -> None:
+        self._grants: dict[bytes, _TokenClaims] = {}
 
     def _issue(self, grant: _TokenClaims, claims: dict[str, Any]) -> str:
         now = int(time())
@@ -71,7 +76,7 @@ class TokenIssuer:
         claims |= {"iss": DEFAULT_AUDIENCE, "sub": (grant.user or ADMINISTRATOR).name}
         payload = urlsafe_b64encode(json.dumps(claims).encode()).decode().rstrip("=")
         token = f"{TOKEN_PREFIX}{payload}.{secrets.token_urlsafe(32)}"
-        self._grants[token] = grant
+        self._grants[_digest(token)] = grant
         return token
 
     def for_administrator(self) -> str:
@@ -114,7 +119,8 @@ class TokenIssuer:
         """Return the status of a TokenReview, or an error."""
         if not string_field(spec, "token"):
             return failure_response(400, "token is required for TokenReview in authentication")
-        wanted, grant = _requested_audiences(spec), self._grants.get(string_field(spec, "token"))
+        wanted = _requested_audiences(spec)
+        grant = self._grants.get(_digest(string_field(spec, "token")))
         why = (
             "invalid bearer token" if grant is None else _invalid_token_reason(grant, plane, wanted)
         )
@@ -128,19 +134,32 @@ class TokenIssuer:
             "audiences": [each for each in wanted if each in grant.audiences],
         }
 
-    def user_of(self, plane: ControlPlane, authorization: str) -> User | HttpResponse | None:
-        """Return the user of an ``Authorization`` header (None for the administrator), or 401."""
+    def user_of(
+        self, plane: ControlPlane, authorization: str, *, has_secret_path: bool, is_tls: bool
+    ) -> User | HttpResponse | None:
+        """Return the user of an ``Authorization`` header (None for the administrator), or 401.
+
+        A request needs a valid token or the secret path. With only the path, it is anonymous over
+        TLS, and otherwise an administrator's, whatever unknown token its client adds.
+        """
         scheme, _, token = authorization.strip().partition(" ")
-        if scheme.lower() != "bearer" or not token:
-            return User(ANONYMOUS_USER, (UNAUTHENTICATED,)) if self.is_required else None
-        grant = self._grants.get(token)
+        token = token if scheme.lower() == "bearer" else ""
+        grant = self._grants.get(_digest(token))
         if grant is None:
-            return _UNAUTHORIZED if self.is_required else None
+            if not has_secret_path:
+                return _NO_CREDENTIAL
+            if not is_tls:
+                return None
+            return _UNAUTHORIZED if token else User(ANONYMOUS_USER, (UNAUTHENTICATED,))
         return (
             _UNAUTHORIZED
             if _invalid_token_reason(grant, plane, (DEFAULT_AUDIENCE,))
             else grant.user
         )
+
+
+def _digest(token: str) -> bytes:
+    return sha256(token.encode(errors="replace")).digest()
 
 
 def _requested_audiences(spec: UntypedFields) -> tuple[str, ...]:

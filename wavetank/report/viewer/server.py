@@ -1,8 +1,9 @@
 """Serves an :class:`InteractiveSession` over HTTP on 127.0.0.1.
 
-The page is at ``/``, and commands are at ``/api/COMMAND``. Requests with a foreign ``Host`` or
-``Origin`` are refused, so other sites that are open in the browser can neither read the page nor
-send commands. No request names a file.
+The page is at a secret path, which keeps other local users out and is in no response. Commands are
+below it, at ``api/COMMAND``. Requests with a foreign ``Host`` or ``Origin`` are refused, so other
+sites that are open in the browser can neither read the page nor send commands. No request names a
+file.
 """
 
 from __future__ import annotations
@@ -16,12 +17,14 @@ from typing import Any
 
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.http_handler import QuietRequestHandler
+from wavetank.core.support.secret_path import new_secret_path, target_below
 from wavetank.core.support.secret_texts import format_json
 from wavetank.report.page import render_html
 from wavetank.report.viewer.session import InteractiveSession
 
 ADDRESS = "127.0.0.1"
 MAX_BODY_BYTES = 4096
+_ADVICE = "open the whole address that wavetank show printed"
 
 
 class ViewerServer(ThreadingHTTPServer):
@@ -36,7 +39,8 @@ class ViewerServer(ThreadingHTTPServer):
             ) from None
         self.session, self.lock = session, Lock()
         self.hosts = {f"{name}:{self.server_address[1]}" for name in (ADDRESS, "localhost")}
-        self.url = f"http://{ADDRESS}:{self.server_address[1]}/"
+        self.secret_path = new_secret_path()
+        self.url = f"http://{ADDRESS}:{self.server_address[1]}{self.secret_path}/"
 
     def server_bind(self) -> None:
         """Bind without the reverse DNS lookup that ``HTTPServer`` makes."""
@@ -81,6 +85,7 @@ class _Handler(QuietRequestHandler):
     common_headers = (
         ("Cache-Control", "no-store"),
         ("X-Content-Type-Options", "nosniff"),
+        ("Referrer-Policy", "same-origin"),
         ("Content-Security-Policy", "frame-ancestors 'none'"),
     )
 
@@ -88,21 +93,23 @@ class _Handler(QuietRequestHandler):
         body = format_json(data, separators=(",", ":")).encode()
         self.respond(status, "application/json; charset=utf-8", body)
 
-    def _refuse_foreign(self) -> bool:
-        """Refuse a request that another site made or addressed. Returns whether it was refused."""
+    def _admitted_target(self) -> str | None:
+        """Return the target below the secret path. Refuse another site or user, and return None."""
         host, origin = self.headers.get("Host"), self.headers.get("Origin")
-        if host in self.server.hosts and origin in (None, f"http://{host}"):
-            return False
-        self._send_json(
-            HTTPStatus.FORBIDDEN, {"error": f"foreign Host or Origin; open {self.server.url}"}
-        )
-        return True
+        if host not in self.server.hosts or origin not in (None, f"http://{host}"):
+            self._send_json(HTTPStatus.FORBIDDEN, {"error": f"foreign Host or Origin; {_ADVICE}"})
+            return None
+        target = target_below(self.server.secret_path, self.path)
+        if target is None:
+            self._send_json(HTTPStatus.UNAUTHORIZED, {"error": f"unauthorized; {_ADVICE}"})
+        return target
 
     def do_GET(self) -> None:  # noqa: N802
-        if self._refuse_foreign():
+        target = self._admitted_target()
+        if target is None:
             return
-        if self.path.partition("?")[0] != "/":
-            self._send_json(HTTPStatus.NOT_FOUND, {"error": f"not found; open {self.server.url}"})
+        if target.partition("?")[0] != "/":
+            self._send_json(HTTPStatus.NOT_FOUND, {"error": f"not found; {_ADVICE}"})
             return
         with self.server.lock:
             session = self.server.session
@@ -112,7 +119,8 @@ class _Handler(QuietRequestHandler):
         self.respond(HTTPStatus.OK, "text/html; charset=utf-8", page.encode())
 
     def do_POST(self) -> None:  # noqa: N802
-        if self._refuse_foreign():
+        target = self._admitted_target()
+        if target is None:
             return
         length = self.headers.get("Content-Length", "")
         is_small = (
@@ -125,7 +133,7 @@ class _Handler(QuietRequestHandler):
             if (
                 not is_small
                 or self.headers.get_content_type() != "application/json"
-                or not self.path.startswith("/api/")
+                or not target.startswith("/api/")
             ):
                 raise ValueError
             body = json.loads(self.rfile.read(int(length)))
@@ -135,7 +143,7 @@ class _Handler(QuietRequestHandler):
             return
         with self.server.lock:
             try:
-                result = _run_command(self.server.session, self.path.removeprefix("/api/"), body)
+                result = _run_command(self.server.session, target.removeprefix("/api/"), body)
             except BadInput as error:  # the page shows it; it is not a failure of the request
                 result = {"error": str(error)}
             except Exception as error:  # raised by a user's model or invariant

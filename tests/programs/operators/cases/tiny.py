@@ -8,10 +8,11 @@ import time
 from contextlib import suppress
 from http.client import HTTPConnection, HTTPException, HTTPSConnection
 from pathlib import Path
+from urllib.parse import urlsplit
 
 SITES = "/apis/example.com/v1/sites"
 CONFIG = json.loads(Path(os.environ["KUBECONFIG"]).read_bytes())
-SCHEME, SERVER = CONFIG["clusters"][0]["cluster"]["server"].split("://")
+SCHEME, SERVER, PREFIX, *_ = urlsplit(CONFIG["clusters"][0]["cluster"]["server"])
 TOKEN = (CONFIG.get("users") or [{}])[0].get("user", {}).get("token")
 
 
@@ -30,7 +31,9 @@ def request(method, path, body=None, allow=(), timeout=300):
     kind = "application/merge-patch+json" if method == "PATCH" else "application/json"
     headers = {"Content-Type": kind, **({"Authorization": f"Bearer {TOKEN}"} if TOKEN else {})}
     try:
-        connection.request(method, path, None if body is None else json.dumps(body), headers)
+        connection.request(
+            method, PREFIX + path, None if body is None else json.dumps(body), headers
+        )
         response = connection.getresponse()
         text = response.readline()
     except (OSError, HTTPException) as error:

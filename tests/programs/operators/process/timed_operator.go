@@ -160,7 +160,7 @@ func lead(won chan bool) {
 func main() {
 	flag.Parse()
 	config, _ := os.ReadFile(os.Getenv("KUBECONFIG"))
-	server = string(regexp.MustCompile(`http://[\d.:]+`).Find(config))
+	server = string(regexp.MustCompile(`http://[^"]+`).Find(config))
 	if won := make(chan bool); *elect {
 		go lead(won)
 		<-won

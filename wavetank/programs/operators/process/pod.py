@@ -100,9 +100,11 @@ class OperatorPod:
         self.on_start: Callable[[Sequence[str]], None] = lambda taken: None
         self.namespaces = LinuxNamespaces()
         self._is_in_cluster = self.namespaces.is_isolated and certificates.can_issue_certificates()
-        with self.namespaces.entered():
-            self.listener = HttpListener(simulation.ask, certificates.api_server_tls_context)
         is_isolated = self.namespaces.is_isolated
+        with self.namespaces.entered():
+            self.listener = HttpListener(
+                simulation.ask, certificates.api_server_tls_context, is_isolated=is_isolated
+            )
         self._proxy = attach_proxy(simulation, self.listener, home, is_isolated=is_isolated)
         self.process = ProcessGroup(
             name,

@@ -43,7 +43,11 @@ def attach_proxy(
         return {}
     listener.proxy = partial(_handle_proxy_request, simulation)
     direct = "localhost" if has_mock_on_host(HOST) else f"localhost,{HOST}"
-    proxies = {"http_proxy": listener.url, "https_proxy": listener.url, "no_proxy": direct}
+    proxies = {
+        "http_proxy": listener.proxy_url,
+        "https_proxy": listener.proxy_url,
+        "no_proxy": direct,
+    }
     variables = proxies | {name.upper(): value for name, value in proxies.items()}
     if has_mocks(HTTP):
         (home / "mock-ca.crt").write_bytes(ca_certificate_pem())

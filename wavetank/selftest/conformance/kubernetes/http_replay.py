@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from http.client import HTTPConnection, HTTPResponse
 from typing import Any
+from urllib.parse import urlsplit
 
 from wavetank.core.support.errors import BadInput
 from wavetank.model.api.json_mapping import freeze
@@ -27,10 +28,11 @@ class HttpApiServerClient:
 
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
+        self._url = urlsplit(cluster.url)
         self._connection = self._connect()
 
     def _connect(self) -> HTTPConnection:
-        return HTTPConnection(self._cluster.url.removeprefix("http://"), timeout=TIMEOUT_SECONDS)
+        return HTTPConnection(self._url.netloc, timeout=TIMEOUT_SECONDS)
 
     @property
     def revision(self) -> int:
@@ -40,14 +42,14 @@ class HttpApiServerClient:
 
     def answer(self, request: HttpRequest) -> HttpResponse:
         """Send a request and return the response."""
-        response = _send(self._connection, request, request.query)
+        response = self._send(self._connection, request, request.query)
         headers = FrozenMap({"Warning": response.getheader("Warning", "")})
         return HttpResponse(response.status, freeze(json.loads(response.read())), headers)
 
     def watch(self, request: HttpRequest) -> HttpResponse | tuple[WatchEvent, ...]:
         """Return the events that a new watch receives immediately, and end the watch."""
         with closing(self._connect()) as connection:
-            response = _send(connection, request, f"{request.query}&watch=true")
+            response = self._send(connection, request, f"{request.query}&watch=true")
             if response.status != 200:
                 return HttpResponse(response.status, freeze(json.loads(response.read())))
             self._cluster.end_watches()
@@ -64,13 +66,12 @@ class HttpApiServerClient:
         """Close the connection."""
         self._connection.close()
 
-
-def _send(connection: HTTPConnection, request: HttpRequest, query: str) -> HTTPResponse:
-    headers = {"Content-Type": request.content_type, "Accept": request.accept}
-    headers["User-Agent"] = "unknown"  # a real server's name for a client without one
-    target = f"{request.path}?{query}" if query else request.path
-    connection.request(request.method, target, request.body.encode(), headers)
-    return connection.getresponse()
+    def _send(self, connection: HTTPConnection, request: HttpRequest, query: str) -> HTTPResponse:
+        headers = {"Content-Type": request.content_type, "Accept": request.accept}
+        headers["User-Agent"] = "unknown"  # a real server's name for a client without one
+        target = f"{request.path}?{query}" if query else request.path
+        connection.request(request.method, self._url.path + target, request.body.encode(), headers)
+        return connection.getresponse()
 
 
 def _decode_event(data: dict[str, Any]) -> WatchEvent:

@@ -10,6 +10,7 @@ from base64 import b64encode
 from http.client import HTTPConnection, HTTPSConnection
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
+from urllib.parse import urlsplit
 
 FLAGS = dict(word.split("=") for word in sys.argv[1:])
 ACCOUNT = Path("/var/run/secrets/kubernetes.io/serviceaccount")
@@ -24,7 +25,9 @@ def request(method, path, body=None):
         connection = HTTPSConnection(address, context=context)
     else:
         config = json.loads(Path(os.environ["KUBECONFIG"]).read_bytes())
-        connection = HTTPConnection(config["clusters"][0]["cluster"]["server"].split("//")[1])
+        server = urlsplit(config["clusters"][0]["cluster"]["server"])
+        connection = HTTPConnection(server.netloc)
+        path = server.path + path
     kind = "merge-patch+json" if method == "PATCH" else "json"
     headers = {"Content-Type": f"application/{kind}"}
     connection.request(method, path, body and json.dumps(body), headers)
