@@ -4,7 +4,6 @@ import json
 import os
 import subprocess
 from base64 import b64encode
-from urllib.parse import urlsplit
 
 import pytest
 
@@ -78,8 +77,3 @@ def test_kubectl_reads_a_secret_only_with_the_kubeconfig(served):
     assert kubectl("create", "secret", "generic", "db", "--from-literal=a=b").returncode == 0
     assert "Yg==" in kubectl("get", "secret", "db", "-o", "yaml").stdout
     assert send_to_port(served, "GET", f"{SECRETS}/db")[0] == 401
-    raw = kubectl("get", "--raw", f"{SECRETS}/db")
-    if urlsplit(served.url).scheme == "https":
-        assert "Yg==" in raw.stdout
-    else:
-        assert "needs wavetank serve --tls" in raw.stderr

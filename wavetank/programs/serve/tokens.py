@@ -41,7 +41,7 @@ _UNAUTHORIZED = failure_response(401, "Unauthorized", "Unauthorized")
 _NO_CREDENTIAL = failure_response(
     401,
     "Unauthorized: use wavetank's kubeconfig, or its whole address with the secret path. A client "
-    "that drops the path, such as kubectl get --raw, needs wavetank serve --tls",
+    "that drops the path needs wavetank serve --tls",
     "Unauthorized",
 )
 

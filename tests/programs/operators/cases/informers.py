@@ -7,7 +7,7 @@ import time
 from contextlib import suppress
 from http.client import HTTPConnection, HTTPException
 
-from tiny import SERVER, SITES, Failed, request
+from tiny import PREFIX, SERVER, SITES, Failed, request
 
 sites, changed = {}, threading.Event()
 
@@ -21,7 +21,7 @@ def list_and_watch(collection, cache):
             cache.update({each["metadata"]["uid"]: each for each in listed["items"]})
             changed.set()
             connection, since = HTTPConnection(SERVER), listed["metadata"]["resourceVersion"]
-            connection.request("GET", f"{collection}?watch=true&resourceVersion={since}")
+            connection.request("GET", f"{PREFIX}{collection}?watch=true&resourceVersion={since}")
             for event in map(json.loads, connection.getresponse()):
                 cache[uid := event["object"]["metadata"]["uid"]] = event["object"]
                 if event["type"] == "DELETED":

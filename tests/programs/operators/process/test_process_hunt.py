@@ -139,9 +139,10 @@ def test_slow_recovery_is_awaited_and_needs_no_leader_election(tmp_path):
 def test_retry_after_the_wait_limit_is_undecided(tmp_path):
     source = """
     def reconcile(queue):
-        connection = queues.HTTPConnection(queues.SERVER)
+        connection = queues.HTTPConnection(queues.SERVER.netloc)
         body = '{"metadata": {"name": "first"}}'
-        connection.request("POST", MAPS, body, {"Content-Type": "application/json"})
+        headers = {"Content-Type": "application/json"}
+        connection.request("POST", queues.SERVER.path + MAPS, body, headers)
         response = connection.getresponse()
         if response.status == 503 and not response.getheader("Retry-After"):
             signal.pause()
@@ -211,8 +212,8 @@ def test_random_values_are_accepted(tmp_path):
 def test_requests_from_a_web_page_are_refused(tmp_path):
     source = """
     def reconcile(queue):
-        connection = queues.HTTPConnection(queues.SERVER)
-        connection.request("GET", MAPS, headers={"Origin": "http://example.com"})
+        connection = queues.HTTPConnection(queues.SERVER.netloc)
+        connection.request("GET", queues.SERVER.path + MAPS, headers={"Origin": "http://example.com"})
         create("first", code=str(connection.getresponse().status))
     """
     state = dict(run_creation_scenario(hunt_for(tmp_path, source)).cluster.final_state())
