@@ -1,7 +1,7 @@
 """Example of a custom model for exhaustive search: a leader election that can livelock.
 
-    wavetank explore polite candidates=4 --with examples/own_model.py --symmetry
-    wavetank explore polite --with examples/own_model.py --liveness
+    wavetank explore --model polite candidates=4 --with examples/own_model.py --symmetry
+    wavetank explore --model polite --with examples/own_model.py --liveness
 
 There are never two leaders. However, the candidates can yield to each other forever, which no fixed
 schedule reveals. ``parts``, ``touches`` and ``symmetries`` only speed up the search.

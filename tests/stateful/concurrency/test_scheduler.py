@@ -331,7 +331,7 @@ def test_an_invariant_sees_what_clients_store_between_their_waits():
 
 
 def test_without_faults_an_election_fails_no_call():
-    machine = Etcd()
+    machine = type("Idle", (Etcd,), {"built_in_rules": True})()
     etcd = machine.etcd_client(timeout=0)
     for member in machine.state.group.ids:
         machine.take(TimeOut(member))

@@ -13,7 +13,7 @@ from wavetank import (
     RaftConfig,
     SchedulerConfig,
 )
-from wavetank.core.support.input_warnings import listen_for_warnings
+from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.trace_file import read_trace
 from wavetank.core.variants.control_plane import with_control_plane
 from wavetank.model.digest import digest
@@ -50,12 +50,10 @@ def test_nodes_are_hosts_only_if_they_agree_with_the_config(
     assert (used.raft.members, used.kube.api_servers) == (members, api_servers)
 
 
-def test_hosts_that_contradict_three_members_are_a_warning():
-    warnings = []
+def test_hosts_that_contradict_three_members_are_an_error():
     config = FullConfig(raft=RaftConfig(members=3))
-    with listen_for_warnings(warnings.append):
-        assert with_control_plane(config, ControlPlaneConfig(hosts=5)).raft.members == 5
-    assert "etcd has 5 hosts, but config has RaftConfig(members=3)" in warnings[0]
+    with pytest.raises(BadInput, match=r"etcd has 5 hosts, but config has RaftConfig\(members=3"):
+        with_control_plane(config, ControlPlaneConfig(hosts=5))
 
 
 @pytest.mark.slow

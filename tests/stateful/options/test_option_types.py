@@ -29,7 +29,8 @@ def test_the_error_has_the_line_the_class_and_both_types():
     with pytest.raises(BadInput) as error:
         run_test(Shop)
     assert str(error.value) == (
-        f"test_option_types.py:{line}: Base: margins: expected True or False, found [1, 2]"
+        f"test_option_types.py:{line}: Base: margins: expected True or False, found [1, 2]; "
+        "if you do not mean the option, rename your attribute"
     )
 
 
@@ -43,7 +44,7 @@ def test_every_option_is_checked(name):
 
 @pytest.mark.parametrize("member", [lambda self: 1, rule()(lambda self: None)])
 def test_a_method_cannot_have_the_name_of_an_option(member):
-    with pytest.raises(BadInput, match=r"reduce: .*found a function; the name is reserved"):
+    with pytest.raises(BadInput, match=r"reduce: .*found a function; .*rename your attribute"):
         run_test(own(reduce=member))
 
 

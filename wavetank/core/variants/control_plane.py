@@ -88,7 +88,8 @@ def with_control_plane(
         _ = topology.first_leader, topology.first_holder  # each rejects an unknown host
         _validate_routes(topology, cluster)
     hosts = len(topology.member_hosts)
-    if has_raft and hosts and not _agrees(config.raft, "members", hosts):
+    hosts_decide = trace_format == 9 and members is None
+    if has_raft and hosts and not hosts_decide and not _agrees(config.raft, "members", hosts):
         raise BadInput(
             f"control_plane: etcd has {format_count(hosts, 'host')}, but "
             f"config has RaftConfig(members={config.raft.members}); leave that out"

@@ -269,7 +269,9 @@ def apply_bounds(model: Model[Any], words: Iterable[str], config: Any = None) ->
     for word in words:
         name, equals, text = word.partition("=")
         if not equals or not text:
-            raise BadInput(f"{truncate_name(word)!r}: expected NAME=VALUE, such as members=3")
+            raise BadInput(
+                f"{truncate_name(word)!r}: expected NAME=VALUE, such as members=3, or --model MODEL"
+            )
         for spelling in (
             name,
             name.replace("_", " "),

@@ -40,9 +40,10 @@ def check_option_type(machine: MachineClass, name: str, value: object, declared:
         example = f", as in {text}"
     if (mismatch := _describe_mismatch(value, declared, example)) is None:
         return
-    if isroutine(value) or isinstance(value, property):
-        mismatch += "; the name is reserved for the option, so rename yours"
-    raise BadInput(f"{describe_option(machine, name)}: {mismatch}")
+    raise BadInput(
+        f"{describe_option(machine, name)}: {mismatch}; "
+        "if you do not mean the option, rename your attribute"
+    )
 
 
 def describe_option(machine: MachineClass, name: str) -> str:
