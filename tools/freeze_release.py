@@ -161,9 +161,10 @@ def freeze(checkout: Path, previous: Path, folder: Path) -> None:
     os.environ["PYTHONPATH"] = str(checkout)
     for source in (checkout / "traces", checkout / "examples"):
         shutil.copytree(source, folder / source.name, ignore=shutil.ignore_patterns("__pycache__"))
-    for name in ("recordings/client.py", "histories/stale_read.jsonl"):
-        (folder / name).parent.mkdir()
-        shutil.copy(previous / name, folder / name)
+    (folder / "recordings").mkdir()
+    shutil.copy(checkout / "tools" / "served_client.py", folder / "recordings" / "client.py")
+    (folder / "histories").mkdir()
+    shutil.copy(previous / "histories" / "stale_read.jsonl", folder / "histories")
     for example in (previous / "examples").glob("*.py"):  # a search may use one that was renamed
         if not (folder / "examples" / example.name).exists():
             shutil.copy(example, folder / "examples")

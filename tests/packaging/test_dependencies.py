@@ -53,9 +53,8 @@ def test_a_command_gives_its_verdict(command, code, output, capsys, monkeypatch)
 
 @pytest.mark.slow
 def test_a_client_is_served(wavetank):
-    client = ROOT / "tests/compat/releases/c07ea808/recordings/client.py"
-    source = client.read_text().replace(r":\d+", r":\d+/[\w-]+")  # keep the path
-    done = wavetank("serve", "--no-save", "--", sys.executable, "-c", source)
+    client = ROOT / "tools/served_client.py"
+    done = wavetank("serve", "--no-save", "--", sys.executable, str(client))
     assert (done.returncode, done.stdout.split()[:4]) == (0, ["POST", "201", "GET", "200"])
 
 
