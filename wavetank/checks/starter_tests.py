@@ -19,7 +19,7 @@ from wavetank.checks.starter_limits import allowed_seconds, answers_for_tests, b
 from wavetank.core.support.errors import BadInput, did_you_mean, errors_at
 from wavetank.core.support.platforms import quote_argument, relative_path
 from wavetank.core.support.secret_annotations import REDACTED
-from wavetank.core.support.temporary_files import link_if_absent, write_temporary
+from wavetank.core.support.temporary_files import create_atomically
 from wavetank.engine.answers import Answer, Question
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.calls import all_calls, pod_from_template
@@ -151,12 +151,8 @@ def write_test_file(
     path = Path(f"test_{_identifier(row.name)}.py")
     text = format_test_file(checked, row, values, options=options)
     with errors_at(f"--write-test: cannot write {path}", OSError):
-        temporary = write_temporary(text, path.parent)
-        try:
-            if not link_if_absent(path, temporary):
-                raise BadInput(f"--write-test: {path} exists; move or delete it first")
-        finally:
-            temporary.unlink(missing_ok=True)
+        if not create_atomically(path, text):
+            raise BadInput(f"--write-test: {path} exists; move or delete it first")
     return path
 
 

@@ -29,6 +29,7 @@ from wavetank.checks.starter_tests import secret_variables
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.platforms import quote_argument, relative_path, with_slashes
 from wavetank.core.support.secret_texts import hide_in_message
+from wavetank.core.support.temporary_files import create_atomically
 from wavetank.manifests import Manifests
 from wavetank.manifests.documents import digest_of
 from wavetank.manifests.file_tree import FileTree
@@ -242,7 +243,7 @@ class _OptionSearch:
         if not os.path.lexists(path):
             self.folder.mkdir(parents=True, exist_ok=True)
             heading = "# Placeholders for the values that the chart requires. Put in your own.\n"
-            path.write_text(heading + yaml.safe_dump(values), "utf-8")
+            create_atomically(path, heading + yaml.safe_dump(values))
         return str(path)
 
     def _patterns_for(self, unread: UnreadInput) -> tuple[str, ...]:

@@ -13,7 +13,7 @@ from tests.support.clock import HANG_SECONDS
 from tests.support.paths import ROOT
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.interrupts import sigterm_as_interrupt
-from wavetank.core.support.temporary_files import write_temporary
+from wavetank.core.support.temporary_files import create_atomically
 from wavetank.core.traces.trace_file import read_trace
 from wavetank.programs.processes.launcher import Process
 
@@ -72,8 +72,33 @@ def test_a_go_panic_is_reported_with_its_reason(tmp_path):
 
 def test_a_failed_write_leaves_no_temporary_file(tmp_path):
     with pytest.raises(UnicodeEncodeError):
-        write_temporary("\ud800", tmp_path)
+        create_atomically(tmp_path / "a", "\ud800")
     assert list(tmp_path.iterdir()) == []
+
+
+@pytest.mark.parametrize("error", [KeyboardInterrupt, PermissionError])
+def test_a_failed_move_frees_the_reserved_name(tmp_path, monkeypatch, error):
+    def fail(source, target):
+        raise error
+
+    monkeypatch.setattr(Path, "replace", fail)
+    with pytest.raises(error):
+        create_atomically(tmp_path / "a", "text")
+    assert list(tmp_path.iterdir()) == []
+
+
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
+def test_an_interrupt_after_a_name_is_reserved_leaves_the_whole_file(tmp_path, monkeypatch, number):
+    touch = Path.touch
+
+    def touch_and_interrupt(path, **options):
+        touch(path, **options)
+        signal.raise_signal(number)
+
+    monkeypatch.setattr(Path, "touch", touch_and_interrupt)
+    with pytest.raises(KeyboardInterrupt):
+        create_atomically(tmp_path / "a", "text")
+    assert [each.read_text() for each in tmp_path.iterdir()] == ["text"]
 
 
 @pytest.mark.slow

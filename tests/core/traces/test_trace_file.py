@@ -181,19 +181,11 @@ def test_unwritable_path_is_bad_input(tmp_path: Path) -> None:
         save_trace(TRACE, tmp_path / "file" / "traces")
 
 
-def test_saving_works_on_a_file_system_without_hard_links(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    def no_links(source: Path, target: Path) -> None:
-        raise PermissionError("no links here")
-
-    monkeypatch.setattr("os.link", no_links)
-    first = save_trace(TRACE, tmp_path)
-    assert read_trace(first) == TRACE
-    assert save_trace(TRACE, tmp_path) == first
-    first.write_text("somebody's notes")
-    assert save_trace(TRACE, tmp_path).name == f"{trace_name(TRACE)}-2.json"
-    assert len(list(tmp_path.iterdir())) == 2
+def test_a_name_that_another_process_has_reserved_gets_the_trace(tmp_path):
+    reserved = tmp_path / f"{trace_name(TRACE)}.json"
+    reserved.touch()
+    assert save_trace(TRACE, tmp_path) == reserved
+    assert read_trace(reserved) == TRACE
 
 
 @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
