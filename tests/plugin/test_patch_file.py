@@ -135,14 +135,26 @@ def test_a_run_that_ends_early_keeps_its_fixes(run, tmp_path, end):
     assert end == "test_kill" or "preStop" in applied(tmp_path, output)
 
 
-@pytest.mark.parametrize("obstacle", ["traces", "traces/fixes.patch"])
 @pytest.mark.usefixtures("no_questions")
-def test_the_diff_is_printed_if_a_users_file_is_in_the_way(run, tmp_path, obstacle):
-    (tmp_path / obstacle).parent.mkdir(exist_ok=True)
-    (tmp_path / obstacle).write_text("mine")
+def test_the_diff_is_printed_if_a_users_file_is_in_the_way(run, tmp_path):
+    (tmp_path / "traces").write_text("mine")
     output = run("rollout")
     assert "not saved: " in output and "saved traces/fixes.patch" not in output
-    assert "preStop" in applied(tmp_path, output) and (tmp_path / obstacle).read_text() == "mine"
+    assert "preStop" in applied(tmp_path, output) and (tmp_path / "traces").read_text() == "mine"
+
+
+@pytest.mark.usefixtures("no_questions")
+def test_an_edited_patch_stays_and_the_new_one_gets_another_name(run, tmp_path):
+    run("rollout")
+    patch = tmp_path / "traces/fixes.patch"
+    edited = patch.read_text() + "# reviewed\n"
+    patch.write_text(edited)
+    output = run("rollout and not holds_now")
+    assert "saved traces/fixes-2.patch\n  apply: patch -p0 < traces/fixes-2.patch\n" in output
+    assert "kept fixes.patch" in output
+    assert "preStop" in applied(tmp_path, (tmp_path / "traces/fixes-2.patch").read_text())
+    run("test_pass")
+    assert [each.read_text() for each in patch.parent.glob("*.patch")] == [edited]
 
 
 @pytest.mark.usefixtures("no_questions")

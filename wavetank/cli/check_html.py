@@ -40,8 +40,8 @@ def write_check_report(path: Path, checked: CheckResult) -> None:
         findings = [_located(each, checked) for each in checked.causes]
         findings += map(ReportedFinding.of_trace, checked.result.traces)
         table, summary = ReportedTable(HEADINGS, rows, coverage), [format_summary(checked)]
-        write_report(path, "wavetank check", summary, findings, table, show)
-    announce_report(path)
+        saved = write_report(path, "wavetank check", summary, findings, table, show)
+    announce_report(saved)
 
 
 def _located(finding: ManifestFinding, checked: CheckResult) -> ReportedFinding:

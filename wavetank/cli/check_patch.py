@@ -34,7 +34,7 @@ from wavetank.manifests.fixes.patches import build_patch
 from wavetank.manifests.fixes.side_effects import describe_side_effects
 from wavetank.manifests.repository import Renderer
 from wavetank.report.explanation.causes import display_name
-from wavetank.report.patch_file import PATCH_FILE_NAME, apply_command, save_patch
+from wavetank.report.patch_file import apply_command, save_patch
 
 MAX_PRINTED_LINES = 600
 """A longer diff is printed only with ``--verbose``, or if it is not saved."""
@@ -61,7 +61,7 @@ def offer_patch(
     jobs: int,
     renderer: Renderer | None = None,
 ) -> None:
-    """Print one patch for all findings, and save it in ``folder`` in place of an earlier one.
+    """Print one patch for all findings, and save it in ``folder`` in place of an unedited one.
 
     ``renderer`` is the one that has read the input.
     An interrupt ends only this step. In a terminal, the table stays on the screen or is repeated.
@@ -122,22 +122,22 @@ def _make_patch(
     if deadline.passed:
         return ["patch: none was made within the time limit; increase --timeout"], [], False
     where = patch.folder(Path.cwd())
-    diff, path = patch.diff(where), folder and folder / PATCH_FILE_NAME
-    problem = save_patch(path, diff) if path else ""
+    diff = patch.diff(where)
+    path, warnings = save_patch(folder, diff) if folder else (None, [])
     if not (plan.changes or plan.manual or plan.has_rejection):
         has_rendered = RENDERED in plan.left_over.values()
-        return [_NO_PATCH_FOR_NOTES] if has_rendered else [], [], False
+        return [_NO_PATCH_FOR_NOTES, *warnings] if has_rendered else warnings, [], False
     width = report_width()
-    prose = (*_describe(plan, effects, width), *filter(None, [problem]))
+    prose = (*_describe(plan, effects, width), *warnings)
     lines = [wrap_line(each, width) for each in prose]
     if is_verbose():
         lines += build_patch(plan.manual_edits, has_diff=False).lines()
     elsewhere = where if where != Path.cwd().resolve() else None
-    if is_saved := bool(diff and path and not problem):
+    if path:
         lines += f"saved {path}", f"  apply: {apply_command(path, elsewhere)}"
     elif diff:
         lines.append(f"to apply this diff, give this report to: {apply_command(None, elsewhere)}")
-    return lines, diff, is_saved
+    return lines, diff, path is not None
 
 
 def _describe(plan: CheckPatch, effects: list[str], width: int) -> Iterator[str]:

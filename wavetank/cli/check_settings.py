@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from wavetank.cli.options import DEFAULT_TRACE_DIR, warn
+from wavetank.core.support.errors import BadInput
 from wavetank.engine.acceptance.config_file import (
     CONFIG_FILE_NAME,
     CheckConfig,
@@ -16,14 +17,17 @@ from wavetank.engine.acceptance.config_file import (
     refuse_misnamed_config,
 )
 from wavetank.manifests.confinement import Confinement, git_root
-from wavetank.manifests.file_tree import FileTree
+from wavetank.manifests.file_tree import MANIFEST_SUFFIXES, FileTree
 
 
 def read_settings(options: argparse.Namespace) -> tuple[CheckConfig, tuple[str, ...]]:
     """Return the settings to use, and those that must be merged first. Raises ``BadInput``."""
     values = (each.rpartition("=")[2] for each in options.values)
     sources = (each.partition("=")[2] for each in options.source if "=" in each)
-    confinement = Confinement((*options.paths, *options.upgrade_from, *values, *sources))
+    inputs = (*options.paths, *options.upgrade_from, *values, *sources)
+    confinement = Confinement(inputs)
+    if options.summary is not None:
+        _require_no_input(options.summary, inputs)
     traces = None if options.no_save else options.save or DEFAULT_TRACE_DIR
     for output in filter(None, (options.summary, options.html, traces)):
         confinement.require_own(str(output))
@@ -70,3 +74,10 @@ def _report_other_configs(inputs: Sequence[str], used: Path | None) -> None:
         path = folder / CONFIG_FILE_NAME
         if path.is_file() and (used is None or os.path.realpath(path) != os.path.realpath(used)):
             warn(f"{path} is not used; pass it with --config, or run in its directory")
+
+
+def _require_no_input(summary: Path, inputs: tuple[str, ...]) -> None:
+    """The summary is first written before any input is read, so a manifest's suffix counts too."""
+    is_named = os.path.realpath(summary) in map(os.path.realpath, inputs)
+    if is_named or (summary.suffix in MANIFEST_SUFFIXES and summary.exists()):
+        raise BadInput(f"--summary {summary}: would replace an input; name a Markdown file")

@@ -30,7 +30,7 @@ def html_path_of(options: argparse.Namespace) -> Path | None:
     """Return where to write the report, or None. Call this before a potentially long run."""
     if options.html is None:
         return None
-    path = resolve_output(options.html, Path("report.json"))
+    path = resolve_output(options.html)
     if not path.parent.is_dir():
         raise BadInput(f"--html {options.html}: the directory {path.parent} does not exist")
     return path
@@ -49,8 +49,7 @@ def write_html_report(
     from wavetank.report.run_report import ReportedFinding, write_report
 
     findings = [*map(reported_finding, manifest_findings), *map(ReportedFinding.of_trace, traces)]
-    write_report(path, f"wavetank {command}", summary, findings)
-    announce_report(path)
+    announce_report(write_report(path, f"wavetank {command}", summary, findings))
 
 
 def reported_finding(finding: Any) -> ReportedFinding:

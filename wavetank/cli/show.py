@@ -31,7 +31,7 @@ from wavetank.core.traces.trace import Trace
 from wavetank.core.traces.trace_file import needs_users_code, read_trace
 from wavetank.core.variants.restrictions import UNRESTRICTED, cluster_config
 from wavetank.invariants.plurals import format_count
-from wavetank.report.output_file import resolve_output, write_atomically
+from wavetank.report.output_file import resolve_output, write_output
 
 EPILOG = """\
 examples:
@@ -42,7 +42,8 @@ examples:
   wavetank show --interactive --model raft                   step through a model from its start
   wavetank show --interactive deploy/                        step through your manifests
 
-The page is one file that needs no network. An existing file is replaced only if wavetank wrote it.
+The page is one file that needs no network. If you have edited an earlier page, the new one gets
+another name. -o FILE replaces only a page or an export of wavetank.
 """
 
 SUFFIX_BY_FORMAT = {"html": ".html", "mermaid": ".mmd", "itf": ".itf.json"}
@@ -131,13 +132,13 @@ def run(options: argparse.Namespace) -> int:
     if is_stdout:
         sys.stdout.write(_render(read_trace(options.files[0], to_view=True), options.format)[0])
         return 0
-    jobs = [(file, options.output or _default_output_path(file, suffix)) for file in options.files]
-    places = [resolve_output(output, resolve_bundled(file), suffix) for file, output in jobs]
+    jobs = [(file, options.output or _default_folder(file, suffix)) for file in options.files]
+    places = [resolve_output(output, resolve_bundled(file)) for file, output in jobs]
     for (file, output), place in zip(jobs, places, strict=True):
         trace = read_trace(file, to_view=True)
         text, verdict = _render(trace, options.format)
-        write_atomically(place, text)
-        shown = output / place.name if output.is_dir() else output
+        saved = write_output(place, file.with_suffix(suffix).name, text)
+        shown = output / saved.name if output.is_dir() else output
         if shown.resolve() != Path("/dev/stdout").resolve():
             steps = format_count(len(trace.actions), "step")
             print_line(f"{shown}: {steps}, {trace.invariant} {verdict}")
@@ -189,13 +190,12 @@ def _render(trace: Trace, format: str) -> tuple[str, str]:
         return render_itf(trace), verdict
 
 
-def _default_output_path(file: Path, suffix: str) -> Path:
-    """Return the default output: next to the trace, or in the working directory if bundled.
+def _default_folder(file: Path, suffix: str) -> Path:
+    """Return where the output goes: next to the trace, or into the working directory if bundled.
 
     An ITF file goes there too, because every JSON file among traces is taken for a trace.
     """
-    output = file.with_suffix(suffix)
-    return Path(output.name) if is_bundled(file) or output.suffix == ".json" else output
+    return Path() if is_bundled(file) or suffix.endswith(".json") else file.parent
 
 
 def _has_initial_state_options(options: argparse.Namespace) -> bool:

@@ -19,7 +19,7 @@ import pytest
 
 from wavetank.core.support.safe_text import escape_output
 from wavetank.plugin.trace_files import trace_folder_of
-from wavetank.report.patch_file import PATCH_FILE_NAME, apply_command, is_generated, save_patch
+from wavetank.report.patch_file import apply_command, save_patch
 
 if TYPE_CHECKING:
     from wavetank.manifests.fixes.merging import FixRecord
@@ -36,21 +36,22 @@ class PatchFile:
 
     - ``_merged``: the fixes that the diff has, with the reports of their tests.
     - ``_notes``: which fixes it lacks, and why.
-    - ``_problem``: why the file could not be written or deleted, or "".
+    - ``_path``: the saved file, or None.
+    - ``_warnings``: which file could not be written, or is not this patch.
     """
 
     def __init__(self, config: pytest.Config) -> None:
         self._cwd = self._apply_in = config.invocation_params.dir.resolve()
-        folder = trace_folder_of(config)
-        self._path = folder and folder / PATCH_FILE_NAME
+        self._folder = trace_folder_of(config)
+        self._path: Path | None = None
         self._fixes: list[tuple[Any, FixRecord]] = []
         self._merged: list[tuple[Any, FixRecord]] = []
         self._diff: list[str] = []
         self._notes: list[str] = []
-        self._problem = ""
+        self._warnings: list[str] = []
 
     def pytest_sessionstart(self, session: pytest.Session) -> None:
-        """Delete the file of an earlier run, which may no longer fit the manifests."""
+        """Delete the unedited file of an earlier run, which may no longer fit the manifests."""
         if not session.config.getoption("collectonly"):
             self._save()
 
@@ -103,17 +104,14 @@ class PatchFile:
 
     def _save(self) -> None:
         """Write the diff, or delete the file if there is none. Leave a user's own file alone."""
-        if self._path is not None:
-            self._problem = save_patch(self._path, self._diff)
+        if self._folder is not None:
+            self._path, self._warnings = save_patch(self._folder, self._diff)
 
     def _describe(self) -> Iterator[str]:
         tests = len({report.nodeid for report, _ in self._merged})
         where = self._apply_in if self._apply_in != self._cwd else None
-        if self._problem:
-            yield self._problem
-            if self._path and is_generated(self._path):
-                yield f"  do not apply {self._path}: it is out of date"
-        if self._diff and self._path and not self._problem:
+        yield from self._warnings
+        if self._path:
             is_below = self._path.is_relative_to(self._cwd)
             path = self._path.relative_to(self._cwd) if is_below else self._path
             yield f"saved {path}"

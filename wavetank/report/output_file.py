@@ -1,7 +1,8 @@
 """Chooses and writes the output file for an HTML page without overwriting unrelated files.
 
-The output may be a new file, an earlier wavetank page, a device or a pipe. It is never the trace
-itself or any other existing file. A symbolic link is kept, and the same rules apply to its target.
+A file that the user names may be new, an earlier wavetank page, a device or a pipe. It is never the
+trace itself or any other existing file. A symbolic link is kept, and the same rules apply to its
+target. In a directory wavetank chooses the name, and replaces only a page that is unedited.
 """
 
 from __future__ import annotations
@@ -9,6 +10,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from wavetank.core.support.errors import BadInput, errors_at
+from wavetank.core.support.own_files import save_own_file
 from wavetank.core.support.temporary_files import replace_atomically
 
 GENERATOR_TAG = '<meta name="generator" content="wavetank">'
@@ -22,22 +24,16 @@ TAG_SEARCH_CHARS = 2000
 """The number of leading characters of a file that are searched for the tag."""
 
 
-def resolve_output(output: Path, trace: Path, suffix: str = ".html") -> Path:
-    """Return the file, device or pipe to write. For a directory, name the page after the trace.
+def resolve_output(output: Path, trace: Path | None = None) -> Path:
+    """Return the file, directory, device or pipe to write to.
 
     Raises ``BadInput`` if the target must not be replaced. Writes nothing.
     """
     with errors_at(f"{output}: cannot be written", OSError, RuntimeError, ValueError):
-        if output.is_dir():
-            output = output / trace.with_suffix(suffix).name
         resolved = output.resolve()
-        if not resolved.exists():
-            return resolved
-        if resolved.is_dir():
-            raise BadInput(f"{output}: is a directory; name a file with -o")
         if not resolved.is_file():
-            return resolved  # a device or a pipe is written directly
-        if trace.exists() and resolved.samefile(trace):
+            return resolved
+        if trace and trace.exists() and resolved.samefile(trace):
             raise BadInput(f"{output}: is the trace itself; name another file with -o")
         if not _is_replaceable(resolved):
             raise BadInput(
@@ -52,6 +48,14 @@ def _is_replaceable(path: Path) -> bool:
     with path.open(encoding="utf-8", errors="replace") as file:
         text = file.read(TAG_SEARCH_CHARS)
     return not text or any(tag in text for tag in (GENERATOR_TAG, MERMAID_TAG, ITF_TAG))
+
+
+def write_output(place: Path, name: str, text: str) -> Path:
+    """Write to ``place``, or under ``name`` if it is a directory. Return the path of the file."""
+    if place.is_dir():
+        return save_own_file(place / name, text)
+    write_atomically(place, text)
+    return place
 
 
 def write_atomically(place: Path, text: str) -> None:

@@ -14,7 +14,7 @@ from attrs import define, field, frozen
 from wavetank.core.traces.secret_copies import without_secret_copies
 from wavetank.core.traces.trace import Trace
 from wavetank.report.focus import EventRanker
-from wavetank.report.output_file import write_atomically
+from wavetank.report.output_file import write_output
 from wavetank.report.page import render_html
 from wavetank.report.page_data import StepEncoder, build_page_data, describe_outcome
 from wavetank.report.terminal import begins_with_evidence, describe_verdict, format_explanation
@@ -116,6 +116,8 @@ def write_report(
     findings: Sequence[ReportedFinding],
     table: ReportedTable | None = None,
     on_progress: Callable[[str], None] = lambda text: None,
-) -> None:
-    """Write the report atomically. Raises ``BadInput`` if the path cannot be written."""
-    write_atomically(path, render_report(title, summary, findings, table, on_progress))
+) -> Path:
+    """Write the report to a file or into a directory, and return the file. Raises ``BadInput``."""
+    return write_output(
+        path, "report.html", render_report(title, summary, findings, table, on_progress)
+    )

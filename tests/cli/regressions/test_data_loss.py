@@ -164,7 +164,8 @@ def test_html_report_never_overwrites_its_trace(folder: Path, capsys: Printed) -
     assert "is the trace itself" in capsys.readouterr().err
     named_html = folder / "trace.html"
     shutil.copy(path, named_html)
-    assert main(["show", str(named_html)]) == 2
+    assert main(["show", str(named_html)]) == 0
+    assert "trace-2.html: " in capsys.readouterr().out
     linked = folder / "link.html"
     linked.symlink_to(path)
     assert main(["show", str(path), "-o", str(linked)]) == 2

@@ -77,7 +77,7 @@ def test_the_printed_command_applies_a_saved_patch(
     with monkeypatch.context() as text_mode:
         text_mode.setattr("io.open", _pyio.open)  # the one in C ignores os.linesep
         text_mode.setattr("os.linesep", "\r\n")
-        assert save_patch(patch, diff) == ""
+        assert save_patch(patch.parent, diff) == (patch, [])
     if system == "nt":
         request.getfixturevalue("windows_shell")
     subprocess.run(apply_command(patch, folder), shell=True, check=True, capture_output=True)

@@ -9,11 +9,13 @@ from attrs import evolve
 
 from tests.support.paths import ROOT
 from wavetank.core.support.errors import BadInput
-from wavetank.core.traces.trace import Trace
+from wavetank.core.traces.saving import ProvisionalTraces
+from wavetank.core.traces.trace import Section, Trace
 from wavetank.core.traces.trace_file import (
     dump_trace,
     load_trace,
     read_trace,
+    refresh_trace_digests,
     save_trace,
     trace_name,
 )
@@ -173,6 +175,44 @@ def test_a_file_with_other_content_is_never_overwritten(tmp_path: Path) -> None:
     assert saved.name == f"{trace_name(TRACE)}-2.json"
     assert read_trace(saved) == TRACE
     assert sorted(path.suffix for path in tmp_path.iterdir()) == [".json", ".json"]
+
+
+EXPLAINED = evolve(TRACE, explanation=(Section("Cause", ("a crash",)),))
+
+
+def annotate(path):
+    text = path.read_text().replace('"evidence": [', '"evidence": ["see the incident",')
+    path.write_text(text)
+    return text
+
+
+def test_only_an_unedited_trace_gets_a_new_explanation(tmp_path):
+    path = save_trace(TRACE, tmp_path / "unedited")
+    assert save_trace(EXPLAINED, path.parent) == path
+    assert read_trace(path) == EXPLAINED
+    path = save_trace(TRACE, tmp_path / "edited")
+    edited = annotate(path)
+    assert save_trace(EXPLAINED, path.parent) == path
+    assert path.read_text() == edited
+
+
+def test_new_digests_of_an_edited_trace_go_to_another_file(tmp_path):
+    path = save_trace(TRACE, tmp_path)
+    assert refresh_trace_digests(EXPLAINED, path) == path
+    assert read_trace(path) == EXPLAINED
+    edited = annotate(path)
+    assert read_trace(refresh_trace_digests(TRACE, path)) == TRACE
+    assert path.read_text() == edited
+
+
+def test_only_an_unedited_provisional_trace_is_deleted(tmp_path):
+    provisional = ProvisionalTraces(tmp_path)
+    provisional.save(TRACE)
+    (path,) = tmp_path.iterdir()
+    edited = annotate(path)
+    provisional.save(evolve(TRACE, actions=TRACE.actions[:-1], digests=()))
+    provisional.give_way_to([])
+    assert [each.read_text() for each in tmp_path.iterdir()] == [edited]
 
 
 def test_unwritable_path_is_bad_input(tmp_path: Path) -> None:

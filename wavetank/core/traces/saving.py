@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from wavetank.core.support.errors import BadInput
+from wavetank.core.support.own_files import delete_if_unedited
 from wavetank.core.traces.trace import Trace
 from wavetank.core.traces.trace_file import save_trace
 from wavetank.model.values import frozen
@@ -61,7 +62,7 @@ class ProvisionalTraces:
         """Save the final traces and, if that succeeds, delete the other provisional ones."""
         result = save_traces(traces, self._folder)
         for path in () if result.complaint else self._created_paths - set(result.saved):
-            path.unlink(missing_ok=True)
+            delete_if_unedited(path)
 
 
 def why_not_writable(folder: Path) -> str | None:
