@@ -80,6 +80,12 @@ def add_operator_manifest_options(parser: argparse.ArgumentParser) -> None:
     parser.set_defaults(watches_own_namespace=False, sample_secrets={})
 
 
+def _parse_port(text: str) -> int:
+    if not (text.isdecimal() and 0 < int(text) < 65536):
+        raise argparse.ArgumentTypeError(f"expected a port from 1 to 65535; found {text!r}")
+    return int(text)
+
+
 def add_process_options(parser: argparse.ArgumentParser, *, is_hunt: bool = True) -> None:
     """Add the options that apply only to ``--operator -- COMMAND``."""
     add = parser.add_argument_group("with --operator -- COMMAND").add_argument
@@ -89,6 +95,15 @@ def add_process_options(parser: argparse.ArgumentParser, *, is_hunt: bool = True
         metavar="TIME",
         help="If the operator runs on real time, judge a wrong final state after it has been idle "
         "for this long. Below 2m, one that a later retry could fix is undecided (default: 10s)",
+    )
+    add(
+        "--allow-port",
+        action="append",
+        default=[],
+        type=_parse_port,
+        metavar="PORT",
+        help="Let the operator reach this TCP port on this machine's loopback, such as that of a "
+        "mock server (repeatable; default: only the simulated cluster and the mocks of --with)",
     )
     parser.add_argument(
         "--from",
@@ -143,6 +158,12 @@ def has_operator_command(options: argparse.Namespace) -> bool:
     if options.operator == "":
         raise BadInput("--operator needs a Python file or module, or a command after --")
     reject_dependent_options(
-        options, "--operator with a command after --", "patience", "runs", "idle", "controllers"
+        options,
+        "--operator with a command after --",
+        "patience",
+        "runs",
+        "idle",
+        "controllers",
+        "allow_port",
     )
     return False

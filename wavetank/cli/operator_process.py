@@ -63,6 +63,7 @@ def _hunt(options: argparse.Namespace, *, may_fork: bool) -> int:
     )
     from wavetank.programs.operators.process.parallel import ParallelProcessHunt
     from wavetank.programs.operators.script import read_script
+    from wavetank.programs.processes.isolation import prepare_isolation
     from wavetank.programs.serve.controller_selection import with_controllers
 
     if any(path.endswith(".py") for path in options.manifests):
@@ -74,9 +75,7 @@ def _hunt(options: argparse.Namespace, *, may_fork: bool) -> int:
     config = load_cluster(options, report.invalid_samples, report.supplied)
     if options.controllers is not None:
         config = with_controllers(config, options.controllers)
-    jobs = (
-        (options.jobs or (usable_cores() if may_fork else 1)) if _check_network_isolation() else 1
-    )
+    jobs = (options.jobs or (usable_cores() if may_fork else 1)) if prepare_isolation() else 1
     hunt = ParallelProcessHunt(
         options.after_dashes,
         config,
@@ -88,6 +87,7 @@ def _hunt(options: argparse.Namespace, *, may_fork: bool) -> int:
         jobs=jobs,
         idle=options.idle or DEFAULT_IDLE_PERIOD_S,
         old_command=old_command,
+        allowed_ports=options.allow_port,
     )
     hunt.process.on_first_start = partial(print_settings_from_manifests, options)
     label = f"{hunt.runner.name}, seed {options.seed}"
@@ -119,23 +119,23 @@ def _parse_old_operator_command(options: argparse.Namespace) -> list[str]:
     return words
 
 
-def _check_network_isolation() -> bool:
-    """Return whether each run gets its own network, and warn if not."""
-    from wavetank.programs.processes.isolation import prepare_isolation
+def _warn_of_blocked_attempts(hunt: ProcessHunt) -> None:
+    from wavetank.programs.operators.request_text import format_names
 
-    if why := prepare_isolation():
-        warn(f"the operator can reach the network, and runs are sequential: {why}")
-    return not why
+    if hunt.refused:
+        warn(f"blocked the operator's attempts to {format_names([*hunt.refused])}")
 
 
 def _print_details(hunt: ProcessHunt, result: OperatorHuntResult, kept: SaveResult) -> None:
     old, command = shlex.join(hunt.process.old_command), shlex.join(hunt.process.command)
+    ports = "".join(f"--allow-port {port} " for port in hunt.process.allowed_ports)
     for found, path in zip(result.counterexamples, kept.paths, strict=True):
         print_finding(found)
         for reason in found.outcome.ended[-1:]:
             print_lines(reason.splitlines(), prefix="  ")
         print_line(f"  repeated in {hunt.repetitions_of(found)} runs")
-        print_retest(found, path, old, f"-- {command}")
+        print_retest(found, path, old, f"{ports}-- {command}")
+    _warn_of_blocked_attempts(hunt)
     print_coverage_gaps(result)
     _print_clock_mode(hunt)
     print_lines(
@@ -174,16 +174,18 @@ def replay_operator_process(trace: Trace, path: Path, options: argparse.Namespac
     import_runner()
     from wavetank.programs.operators.process.hunt import DEFAULT_IDLE_TIMEOUT_S, ProcessHunt
     from wavetank.programs.operators.script import ScriptedUser
+    from wavetank.programs.processes.isolation import prepare_isolation
 
     if options.operator:
         raise BadInput("--operator takes either a Python file or a command after --, not both")
     plan = load_retest_plan(trace, path, options.old_operator)
-    _check_network_isolation()
+    prepare_isolation()
     hunt = ProcessHunt(
         options.after_dashes,
         trace.config,
         user=ScriptedUser(plan.operations, trace.config.objects),
         old_command=_parse_old_operator_command(options),
+        allowed_ports=options.allow_port,
         patience=options.patience or DEFAULT_IDLE_TIMEOUT_S,
     )
     with logged_status_line(f"{hunt.runner.name}: starting") as show:
@@ -193,6 +195,7 @@ def replay_operator_process(trace: Trace, path: Path, options: argparse.Namespac
             name = min(hunt.other_violations)
             outcome = hunt.repeat(plan, name)
     count = hunt.repetitions[name, plan]
+    _warn_of_blocked_attempts(hunt)
     if outcome is not None:
         print_timeline(outcome.cluster.story)
         print_violation(name, outcome.cluster.evidence(name))

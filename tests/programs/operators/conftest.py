@@ -7,6 +7,17 @@ from pathlib import Path
 
 import pytest
 
+from wavetank.programs.processes.isolation import isolation_unavailable_reason
+
+
+@pytest.fixture(scope="module", autouse=True)
+def isolation_where_possible():
+    """The operators of these tests call only their own servers, so they can run without it."""
+    with pytest.MonkeyPatch.context() as patch:
+        if isolation_unavailable_reason():
+            patch.setenv("WAVETANK_ISOLATION", "0")
+        yield
+
 
 @pytest.fixture
 def no_nodes(monkeypatch):

@@ -1,5 +1,6 @@
 """The operator's process: fresh at each start, on simulated time, and without a network."""
 
+import errno
 import os
 import socket
 import sys
@@ -15,6 +16,7 @@ from tests.programs.operators.support import (
     write_fault,
 )
 from wavetank.core.support.errors import BadInput
+from wavetank.programs.operators import fork_server
 from wavetank.programs.serve.fault_schedule import FaultSchedule
 from wavetank.search.hunts.budget import Budget
 
@@ -86,6 +88,42 @@ def test_real_socket_is_blocked_and_reported(tmp_path, listener):
         listener.accept()
     reported = f"the operator tries to connect to 127.0.0.1:{address[1]}, which is blocked"
     assert reported in story_lines(outcome)
+
+
+def test_a_program_that_a_c_library_starts_has_no_network(tmp_path, listener):
+    if not fork_server._has_seccomp():
+        pytest.skip("needs seccomp")
+    (client := tmp_path / "client.py").write_text(
+        f"import socket; raise SystemExit(socket.socket().connect_ex({listener.getsockname()}))"
+    )
+    source = f"""
+import ctypes
+
+def probe():
+    return ctypes.CDLL(None).system({f"{sys.executable} -S {client}".encode()}) >> 8
+"""
+    outcome = run_creation_scenario(hunt_for(tmp_path, source + PUBLISH))
+    assert status_result(outcome) == errno.EACCES
+
+
+def test_without_seccomp_it_runs_only_if_switched_off_and_gets_no_credentials(
+    tmp_path, monkeypatch
+):
+    monkeypatch.setattr(fork_server, "_has_seccomp", lambda: False)
+    monkeypatch.setenv("AWS_SECRET_ACCESS_KEY", "made-up")
+    monkeypatch.setenv("AWS_REGION", "made-up")
+    source = """
+import os
+
+def probe():
+    return [name for name, value in os.environ.items() if value == "made-up"]
+"""
+    monkeypatch.delenv("WAVETANK_ISOLATION", raising=False)
+    with pytest.raises(BadInput, match=r"use Linux .* WAVETANK_ISOLATION=0"):
+        run_creation_scenario(hunt_for(tmp_path, source + PUBLISH))
+    monkeypatch.setenv("WAVETANK_ISOLATION", "0")
+    outcome = run_creation_scenario(hunt_for(tmp_path, source + PUBLISH))
+    assert status_result(outcome) == ("AWS_REGION",)
 
 
 def test_an_operator_that_waits_for_a_blocked_connection_is_undecided(tmp_path, listener):

@@ -11,6 +11,7 @@ import sys
 import tempfile
 import weakref
 from contextlib import suppress
+from functools import cache
 from pathlib import Path
 from select import select
 from shutil import rmtree
@@ -19,6 +20,7 @@ from typing import Any
 
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.extras import require_package
+from wavetank.core.support.forking import fork_child
 from wavetank.core.support.platforms import require_posix
 from wavetank.model.assembled.served import INITIAL_CLOCK_TIME
 from wavetank.programs.operators.mocks import HTTP, has_mocks
@@ -27,9 +29,10 @@ from wavetank.programs.operators.program import OperatorProgram
 from wavetank.programs.operators.python_pod import PodSettings
 from wavetank.programs.operators.sandbox.channel import PipeChannel
 from wavetank.programs.operators.sandbox.libraries import ImportBatch
-from wavetank.programs.operators.sandbox.network import HOST, PORT
+from wavetank.programs.operators.sandbox.network import HOST, PORT, install_seccomp_filter
 from wavetank.programs.operators.service_account import service_account_contents
-from wavetank.programs.processes.process_group import pids_if_all_asleep
+from wavetank.programs.processes.isolation import is_isolation_required, isolation_error
+from wavetank.programs.processes.process_group import inherited_environment, pids_if_all_asleep
 from wavetank.programs.serve.cluster import build_kubeconfig
 
 UNRESPONSIVE_AFTER_S = 300
@@ -52,7 +55,13 @@ _BOOTSTRAP_SCRIPT = (
     "from wavetank.programs.operators.sandbox.main import serve; del sys.path[0]; "
     "serve(*map(int, sys.argv[2:]))"
 )
-_REMOVED_ENV_VARS = ("HTTP_PROXY", "HTTPS_PROXY", "ALL_PROXY", "KUBERNETES_SERVICE_", "PYTEST_")
+
+
+@cache
+def _has_seccomp() -> bool:
+    """Return whether C extensions can be kept off the network. A filter stays, so a child tries."""
+    pid = fork_child(lambda: int(not install_seccomp_filter()))
+    return os.waitpid(pid, 0)[1] == 0
 
 
 class ForkServer:
@@ -67,6 +76,10 @@ class ForkServer:
             raise BadInput(f"{program.name}: no such file; expected a Python file or a module")
         require_package("--operator", "time_machine")
         require_posix("--operator")
+        if is_isolation_required() and not _has_seccomp():
+            raise isolation_error(
+                "only seccomp keeps C extensions off the network; use Linux on x86-64 or ARM64"
+            )
         self.libraries: list[ImportBatch] = []
         folder = Path(tempfile.mkdtemp(prefix="wavetank-"))
         kubeconfig, account = folder / "kubeconfig", folder / "serviceaccount"
@@ -74,7 +87,7 @@ class ForkServer:
         kubeconfig.write_text(json.dumps(build_kubeconfig(f"http://{HOST}:{PORT}")), "utf-8")
         self.program, self._account = program, account
         inherited = {
-            k: v for k, v in os.environ.items() if not k.upper().startswith(_REMOVED_ENV_VARS)
+            k: v for k, v in inherited_environment().items() if not k.startswith("PYTEST_")
         }
         (their_reading, writing), (reading, their_writing) = os.pipe(), os.pipe()
         theirs = their_reading, their_writing

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import re
 from contextlib import suppress
 from functools import cache
@@ -18,6 +17,7 @@ from wavetank.programs.operators.manager import manager_in_config, operator_user
 from wavetank.programs.operators.process.container import ManagerContainer
 from wavetank.programs.operators.program import OperatorProgram
 from wavetank.programs.operators.sandbox.network import HOST, PORT
+from wavetank.programs.processes.process_group import inherited_environment
 
 _NAMESPACE_OPTION = re.compile(r"(?<!\S)(?:-n|--namespace)[= ]([\w*?,!-]+)")
 _KOPF_COMMAND = re.compile(r"\bkopf run\b|(?<!\S)(-A|--all-namespaces)(?!\S)")
@@ -62,7 +62,7 @@ def pod_settings(program: OperatorProgram, config: KubeConfig, plane: ControlPla
     variables = {
         name: value
         for name, value in ManagerContainer(plane, pod, spec, dict, bytes)
-        .variables(os.environ)
+        .variables(inherited_environment())
         .items()
         if not (
             _PROXY_OR_CLUSTER_ENV_VAR.fullmatch(name)

@@ -82,7 +82,7 @@ class OperatorSimulation(OperatorCluster):
     - ``is_over``: whether the run has ended.
     - ``pod_names``: the pods that the replicas of an operator process stand for.
     - ``needs_tls``: whether their kubeconfig has an HTTPS address.
-    - ``own_ports``: the ports on which they listen, which cannot also lead to the host's services.
+    - ``allowed_ports``: the ports of the host's loopback that they may reach.
     - ``stop``: called when the operator is killed, and when the run ends.
     """
 
@@ -107,7 +107,7 @@ class OperatorSimulation(OperatorCluster):
         self._timer_generation = 0
         self.pod_names: set[str] = set()
         self.needs_tls = False
-        self.own_ports: set[int] = set()
+        self.allowed_ports: Sequence[int] = ()
         self.is_old = UPGRADE_OPERATION in operations
         self._before_upgrade: ControlPlane | None = None
         self._grown_claims: set[str] = set()

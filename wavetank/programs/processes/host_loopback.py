@@ -1,18 +1,19 @@
-"""Lets a process in a network namespace reach the TCP services on the host's loopback.
+"""The services of the host, as a process in a network namespace sees them.
 
-Each address on which the host listens gets a listener in the namespace. A connection to the host is
-made only when the process makes one.
+Each loopback address that the user allows gets a listener in the namespace. A connection to the
+host is made only when the process makes one. Connections to other ports are refused, and observed.
 """
 
 from __future__ import annotations
 
+import ctypes
 import os
 import selectors
 import signal
 import socket
 import struct
 import time
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from functools import partial
 from ipaddress import ip_address
@@ -27,6 +28,9 @@ RESPONSE_WAIT_S = 1.0
 SEND_TIMEOUT_S = 5.0
 
 _LISTEN_STATE = "0A"
+_SO_ATTACH_FILTER = 26
+_TCP_HEADER_OFFSETS = {socket.AF_INET: 20, socket.AF_INET6: 0}
+"""A raw socket gets the IP header only with IPv4."""
 _keeper: tuple[int, socket.socket] | None = None
 """A process that has stayed in the host's network, and the channel to it."""
 
@@ -72,20 +76,37 @@ def _host_socket(family: socket.AddressFamily) -> socket.socket:
     return socket.socket(fileno=descriptors[0])
 
 
+def _host_table(name: str, columns: int) -> list[list[str]]:
+    """Return the rows of a table in the host's /proc/net. The last column has the rest of a row."""
+    path = Path("/proc", str(_keeper[0]) if _keeper else "thread-self", "net", name)
+    with suppress(OSError):
+        lines = os.fsdecode(path.read_bytes()).splitlines()[1:]
+        return [each.split(maxsplit=columns - 1) for each in lines]
+    return []
+
+
 def host_listeners() -> list[Address]:
-    """Return the loopback addresses at which the host listens, unless the user has opted out."""
-    if os.environ.get("WAVETANK_ISOLATION") == "strict":
-        return []
+    """Return the loopback addresses at which the host listens."""
     found: set[Address] = set()
-    for table in ("tcp", "tcp6"):
-        rows: list[str] = []
-        with suppress(OSError):
-            path = Path("/proc", str(_keeper[0]) if _keeper else "thread-self", "net", table)
-            rows = path.read_text(encoding="ascii").splitlines()[1:]
-        for _, local, _, state, *_ in map(str.split, rows):
-            if state == _LISTEN_STATE:
-                found.update(_loopback_addresses(local))
+    for _, local, _, state, _ in _host_table("tcp", 5) + _host_table("tcp6", 5):
+        if state == _LISTEN_STATE:
+            found.update(_loopback_addresses(local))
     return sorted(found)
+
+
+def host_socket_files() -> list[Path]:
+    """Return the host's Unix sockets.
+
+    The table lacks one that is mounted into a container from outside, as Docker's often is.
+    """
+    bound = {Path(each) for row in _host_table("unix", 8) for each in row[7:] if each[0] == "/"}
+    return list(filter(_is_socket, bound.union(Path("/var/run").glob("*.sock"))))
+
+
+def _is_socket(path: Path) -> bool:
+    with suppress(OSError):  # it is in a folder of another user
+        return path.is_socket()
+    return False
 
 
 def _loopback_addresses(local: str) -> list[Address]:
@@ -103,6 +124,42 @@ def _family(address: Address) -> socket.AddressFamily:
     return socket.AF_INET6 if ":" in address[0] else socket.AF_INET
 
 
+class RefusedConnections:
+    """Observes the TCP connections that the kernel refuses in a run's network namespace.
+
+    A closed port answers with a reset whose sequence number is 0 (RFC 9293, 3.10.7.1). Raw sockets
+    get a copy of those packets, so no port is occupied, and the client sees an ordinary refusal.
+    """
+
+    def __init__(self) -> None:
+        self._sockets: dict[socket.socket, int] = {}
+
+    def observe(self) -> None:
+        """Begin to observe the current namespace, if the system has raw sockets."""
+        for family, offset in _TCP_HEADER_OFFSETS.items():
+            with suppress(OSError):
+                raw = socket.socket(family, socket.SOCK_RAW, socket.IPPROTO_TCP)
+                raw.setblocking(False)
+                # Classic BPF: load the sequence number, and keep the packet only if it is 0.
+                steps = (0x20, 0, 0, offset + 4, 0x15, 0, 1, 0, 0x06, 0, 0, 64, 0x06, 0, 0, 0)
+                code = ctypes.create_string_buffer(struct.pack("HBBI" * 4, *steps))
+                program = struct.pack("HP", 4, ctypes.addressof(code))
+                raw.setsockopt(socket.SOL_SOCKET, _SO_ATTACH_FILTER, program)
+                self._sockets[raw] = offset
+
+    def take_ports(self) -> Iterator[int]:
+        """Yield the port of each connection that was refused since the last call."""
+        for raw, offset in self._sockets.items():
+            with suppress(BlockingIOError):
+                while True:
+                    yield struct.unpack_from("!H", raw.recv(64), offset)[0]
+
+    def close(self) -> None:
+        """Stop observing."""
+        while self._sockets:
+            self._sockets.popitem()[0].close()
+
+
 class _Handler:
     """What a poll calls for one socket."""
 
@@ -114,13 +171,12 @@ class _Handler:
 
 
 class LoopbackRelay:
-    """Forwards connections to the host, as events of ``selector``. ``ports`` are those it has."""
+    """Forwards connections to the host, as events of ``selector``."""
 
     def __init__(self, selector: selectors.BaseSelector) -> None:
         self._selector = selector
         self._listeners: list[socket.socket] = []
         self._deadlines: dict[socket.socket, float] = {}
-        self.ports: set[int] = set()
 
     @property
     def response_wait(self) -> float:
@@ -142,7 +198,6 @@ class LoopbackRelay:
         server.setblocking(False)
         self._selector.register(server, selectors.EVENT_READ, _Handler(accept, lambda: None))
         self._listeners.append(server)
-        self.ports.add(address[1])
 
     def _connect(self, inner: socket.socket, address: Address) -> None:
         ends, ended = [inner], set()

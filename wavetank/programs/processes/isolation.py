@@ -1,5 +1,7 @@
 """Linux namespaces for an operator: a network with only loopback, a host name, and private mounts.
 
+The mounts hide the host's Unix sockets, which a network namespace does not.
+
 wavetank's thread enters them only to create a socket or a child. There is no wrapper process, so
 the operator stays a direct child, whose clock can be controlled. This keeps an operator from
 reaching real systems by mistake; it does not confine a hostile program.
@@ -16,9 +18,10 @@ from contextlib import closing, contextmanager, suppress
 from functools import cache
 from pathlib import Path
 
+from wavetank.core.support.errors import BadInput
 from wavetank.core.support.forking import fork_child
 from wavetank.core.support.interrupts import uninterrupted
-from wavetank.programs.processes.host_loopback import keep_host_network
+from wavetank.programs.processes.host_loopback import host_socket_files, keep_host_network
 from wavetank.programs.processes.libc import call_libc
 
 _NEW_USER, _OWN_ROOT = 0x10000000, 0x200
@@ -29,23 +32,38 @@ _CAP_SYS_ADMIN = 21
 _NEW_ROOT = Path("/proc/sys")
 """Where the private root is mounted. It shows the host's files, so it must never be below a
 temporary folder, whose removal would reach them."""
+_NAMESPACE_ADVICE = (
+    "allow unprivileged user namespaces (on Ubuntu: sudo sysctl "
+    "kernel.apparmor_restrict_unprivileged_userns=0), or run as root with CAP_SYS_ADMIN"
+)
+
+
+def is_isolation_required() -> bool:
+    """Return False if the user has switched isolation off. Raises ``BadInput`` for a bad value."""
+    value = os.environ.get("WAVETANK_ISOLATION") or "strict"
+    if value not in ("strict", "0"):
+        raise BadInput(f"WAVETANK_ISOLATION is {value!r}; expected strict (the default) or 0")
+    return value == "strict"
+
+
+def isolation_error(reason: str) -> BadInput:
+    """Return the refusal to run an operator. ``reason`` also says how to get isolation."""
+    return BadInput(
+        f"cannot isolate the operator: {reason}. Or set WAVETANK_ISOLATION=0 to run it anyway; it "
+        "can then reach the network and the services of this machine"
+    )
 
 
 @cache
 def isolation_unavailable_reason() -> str:
-    """Return why this system does not let runs be isolated, or "" if it does."""
+    """Return why this system does not let runs be isolated and what would, or "" if it does."""
     if sys.platform != "linux":
-        return "network namespaces need Linux"
-    if os.environ.get("WAVETANK_ISOLATION") == "0":
-        return "WAVETANK_ISOLATION is 0"
+        return "network namespaces need Linux; use a Linux container or virtual machine"
     pid = fork_child(_try_isolation)  # a user namespace cannot be left, so a child tries
     code = os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
     if code == 0:
         return ""
-    return (
-        f"this system does not let wavetank create namespaces ({os.strerror(code)}); allow "
-        "unprivileged user namespaces, or run as root with CAP_SYS_ADMIN"
-    )
+    return f"this system refuses to create namespaces ({os.strerror(code)}); {_NAMESPACE_ADVICE}"
 
 
 def _try_isolation() -> int:
@@ -60,22 +78,26 @@ def _try_isolation() -> int:
     return 0
 
 
-def prepare_isolation() -> str:
-    """Let this process and its forks create :class:`LinuxNamespaces`.
+def prepare_isolation() -> bool:
+    """Let this process and its forks create :class:`LinuxNamespaces`, or raise ``BadInput``.
 
-    Return why they cannot, or "".
+    Return False if the user has switched isolation off.
     Without privileges, the process enters a user namespace and loses its network for good. That
     requires a single thread, so call this early, or in a forked worker.
     """
+    if not is_isolation_required():
+        return False
     if why := isolation_unavailable_reason():
-        return why
+        raise isolation_error(why)
     try:
         if not _has_cap_sys_admin():
             keep_host_network()
         _enter_user_namespace()
     except OSError as error:
-        return f"this process cannot enter a user namespace ({error.strerror})"
-    return ""
+        raise isolation_error(
+            f"this process cannot enter a user namespace ({error.strerror}); {_NAMESPACE_ADVICE}"
+        ) from None
+    return True
 
 
 class LinuxNamespaces:
@@ -85,11 +107,17 @@ class LinuxNamespaces:
     """
 
     def __init__(self) -> None:
-        self.is_isolated = not isolation_unavailable_reason() and _has_cap_sys_admin()
+        self.is_isolated = (
+            is_isolation_required() and not isolation_unavailable_reason() and _has_cap_sys_admin()
+        )
         self._namespaces: _SavedNamespaces | None = None
         if self.is_isolated:
+            socket_files = host_socket_files()
             with _restore_namespaces_on_exit():
                 _unshare()
+                for path in socket_files:
+                    with suppress(OSError):  # it has just been removed
+                        call_libc("mount", b"/dev/null", os.fsencode(path), None, _BIND, None)
                 self._namespaces = _SavedNamespaces()
 
     @contextmanager

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import signal
 import site
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
@@ -25,8 +26,16 @@ from wavetank.programs.serve.cluster import build_kubeconfig
 
 KUBECONFIG_PLACEHOLDER = "{kubeconfig}"
 
-_CLUSTER_ENV_PREFIXES = ("KUBERNETES_SERVICE_", "KUBERNETES_PORT", "KUBERNETES_MASTER", "HELM_KUBE")
-"""Prefixes of the environment variables that name another cluster."""
+_WITHHELD_ENV_VAR = re.compile(
+    r"KUBERNETES_(SERVICE_|PORT|MASTER).*|HELM_KUBE.*|(?i:(https?|all|grpc)_proxy)"
+    r"|SSH_AUTH_SOCK|DOCKER_(HOST|CONTEXT|CONFIG|CERT_PATH|AUTH_CONFIG)|CONTAINER_HOST"
+    r"|AWS_(ACCESS_KEY_ID|SECRET_ACCESS_KEY|(DEFAULT_)?PROFILE|ROLE_ARN|CONTAINER_.*|.*_(TOKEN|FILE))"
+    r"|(AZURE|ARM)_.*(SECRET|PASSWORD|KEY|TOKEN|CERTIFICATE|CONNECTION_STRING|CONFIG_DIR).*"
+    r"|GOOGLE_.*(CREDENTIALS|TOKEN)|CLOUDSDK_(AUTH_.*|CONFIG)"
+    r"|(GH|GITHUB|GITLAB|CI_JOB|VAULT|ACTIONS_.*)_TOKEN"
+)
+"""Matches the variables that name another cluster, a proxy or an agent, and the credentials that
+the clients of clouds and CI systems pick up by themselves."""
 
 _RESERVED_ENV_VARS = ("HOME", "KUBECONFIG", "NO_PROXY", "no_proxy")
 
@@ -45,6 +54,11 @@ def kubeconfig_path(home: Path) -> Path:
     return home / ".kube" / "config"
 
 
+def inherited_environment() -> dict[str, str]:
+    """Return the user's environment variables, except those that lead to real systems."""
+    return {k: v for k, v in os.environ.items() if not _WITHHELD_ENV_VAR.fullmatch(k)}
+
+
 def isolated_environment(
     home: Path, url: str, variables: Mapping[str, str] = {}, namespace: str = "default"
 ) -> dict[str, str]:
@@ -52,7 +66,7 @@ def isolated_environment(
     kubeconfig = kubeconfig_path(home)
     kubeconfig.parent.mkdir(exist_ok=True)
     kubeconfig.write_text(json.dumps(build_kubeconfig(url, namespace=namespace)), encoding="utf-8")
-    kept = {k: v for k, v in os.environ.items() if not k.startswith(_CLUSTER_ENV_PREFIXES)}
+    kept = inherited_environment()
     kept |= variables
     unproxied = ",".join(filter(None, (kept.get("NO_PROXY") or kept.get("no_proxy"), "127.0.0.1")))
     return kept | {

@@ -5,14 +5,14 @@ from pathlib import Path
 import pytest
 
 from tests.support.real_programs import require_program
-from wavetank.cli import operator_process
+from wavetank.programs.processes import isolation
 
 
 @pytest.fixture(autouse=True)
 def keep_the_network(monkeypatch):
     """Without privileges, a hunt in this process would take the network from all later tests."""
     if os.geteuid():
-        monkeypatch.setattr(operator_process, "_check_network_isolation", lambda: False)
+        monkeypatch.setattr(isolation, "prepare_isolation", lambda: False)
 
 
 @pytest.fixture(scope="session")

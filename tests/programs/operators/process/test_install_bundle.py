@@ -89,7 +89,7 @@ def test_the_operator_gets_its_pod_role_and_webhooks(config, tmp_path):
 
 @pytest.mark.slow
 def test_without_namespaces_paths_in_arguments_lead_to_the_volumes(tmp_path, monkeypatch):
-    monkeypatch.setattr(isolation, "isolation_unavailable_reason", lambda: "switched off")
+    monkeypatch.setenv("WAVETANK_ISOLATION", "0")
     monkeypatch.setenv("SITE_IMAGE", "mine")
     (port,) = free_ports(1)
     cluster = cluster_after_site_created(

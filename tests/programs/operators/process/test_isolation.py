@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from wavetank.programs.processes import isolation
+from wavetank.programs.processes.host_loopback import RefusedConnections
 from wavetank.programs.processes.isolation import LinuxNamespaces, prepare_isolation
 from wavetank.programs.processes.launcher import is_listening
 
@@ -49,14 +50,9 @@ def in_fork(request):
     return run
 
 
-def require_isolation():
-    if why := prepare_isolation():
-        raise RuntimeError(why)
-
-
 def test_a_run_has_its_own_loopback_and_no_other_interface(in_fork):
     def check(_):
-        require_isolation()
+        prepare_isolation()
         with socket.create_server(("127.0.0.1", 0)) as outer:
             port = outer.getsockname()[1]
             with (namespaces := LinuxNamespaces()).entered():
@@ -69,9 +65,41 @@ def test_a_run_has_its_own_loopback_and_no_other_interface(in_fork):
     assert in_fork(check) == "[True, False, True, True, True]"
 
 
+def test_only_refused_connections_are_observed(in_fork):
+    def check(_):
+        prepare_isolation()
+        with LinuxNamespaces().entered():
+            (refused := RefusedConnections()).observe()
+            with socket.create_server(("127.0.0.1", 9000)):
+                seen = [is_listening(9000), is_listening(9001)]
+            return [*seen, *refused.take_ports(), *refused.take_ports()]
+
+    assert in_fork(check) == "[True, False, 9001]"
+
+
+@pytest.mark.parametrize("is_abstract", [False, True])
+def test_a_unix_socket_of_the_host_is_hidden(in_fork, is_abstract):
+    def check(folder):
+        address = f"\0{folder}" if is_abstract else str(folder / "an agent")
+
+        def is_reached():
+            with socket.socket(socket.AF_UNIX) as client:
+                return client.connect_ex(address) == 0
+
+        with socket.create_server(address, family=socket.AF_UNIX):
+            before = is_reached()
+            prepare_isolation()
+            (namespaces := LinuxNamespaces()).mount({folder / "volume": folder}, [folder])
+            with namespaces.entered():
+                inside = is_reached()
+            return [before, inside, is_abstract or is_reached()]
+
+    assert in_fork(check) == "[True, False, True]"
+
+
 def test_mounts_reach_children_and_leave_the_host_unchanged(in_fork):
     def check(folder):
-        require_isolation()
+        prepare_isolation()
         for name in ("volume", "empty", "hidden"):
             (folder / name).mkdir()
         (folder / "volume/key").write_text("a")

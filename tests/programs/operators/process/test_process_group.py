@@ -36,7 +36,13 @@ def have_all_exited(pids: Path):
 
 
 def test_the_command_knows_only_the_served_cluster(tmp_path, monkeypatch):
-    for name in ("KUBECONFIG", "KUBERNETES_SERVICE_HOST", "KUBERNETES_MASTER", "WATCH_NAMESPACE"):
+    withheld = """
+        KUBECONFIG KUBERNETES_SERVICE_HOST KUBERNETES_MASTER HTTPS_PROXY all_proxy SSH_AUTH_SOCK
+        DOCKER_HOST AWS_SECRET_ACCESS_KEY AWS_SESSION_TOKEN AWS_WEB_IDENTITY_TOKEN_FILE
+        AZURE_CLIENT_SECRET GOOGLE_APPLICATION_CREDENTIALS GITHUB_TOKEN
+    """
+    kept = {"WATCH_NAMESPACE", "AWS_REGION", "QUEUE_TOKEN"}
+    for name in (*withheld.split(), *kept):
         monkeypatch.setenv(name, "inherited")
     show = "import json, os, sys; print(json.dumps([sys.argv[1], dict(os.environ)]))"
     command = [sys.executable, "-S", "-c", show, "--kubeconfig={kubeconfig}"]
@@ -47,9 +53,7 @@ def test_the_command_knows_only_the_served_cluster(tmp_path, monkeypatch):
     assert kubeconfig.is_relative_to(tmp_path) and argument == f"--kubeconfig={kubeconfig}"
     assert environment["KUBECONFIG"] == str(kubeconfig)
     assert [c["cluster"]["server"] for c in json.loads(kubeconfig.read_text())["clusters"]] == [URL]
-    assert [name for name, value in environment.items() if value == "inherited"] == [
-        "WATCH_NAMESPACE"
-    ]
+    assert {name for name, value in environment.items() if value == "inherited"} == kept
 
 
 @pytest.mark.parametrize("has_proc", [True, False])

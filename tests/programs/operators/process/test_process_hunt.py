@@ -239,6 +239,8 @@ def test_an_operator_that_does_not_start_is_bad_input(program, message):
     [
         (["--operator"], "needs a Python file or module, or a command"),
         (["--operator", "op.py", "--", "true"], "not both"),
+        (["--operator", "op.py", "--allow-port", "9"], "--allow-port needs --operator with a"),
+        (["--operator", "--allow-port", "65536", "--", "true"], "expected a port from 1 to 65535"),
         (["--patience", "3"], "--patience needs --operator with a command"),
         (["--operator", MANIFESTS, "--", "./no-such-program"], "cannot run ./no-such-program"),
         (["--operator", "--", "true"], "--script"),

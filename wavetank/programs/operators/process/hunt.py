@@ -115,6 +115,7 @@ class ProcessHunt(OperatorHunt):
     - ``max_runs``: the number of runs after which the search stops, unless a pass needs more.
     - ``idle``: on simulated time, the seconds that pass at the end of one fault-free run.
     - ``old_command``: starts the previous version, from which upgrades are tested.
+    - ``allowed_ports``: the ports of the host's loopback that the operator may reach.
     - ``on_run``: called before each run, with what the hunt is doing.
     - ``repetitions``: for each counterexample, by invariant and plan, how often it repeated.
     - ``other_violations``: the invariants that a repetition violated besides the expected one.
@@ -137,11 +138,12 @@ class ProcessHunt(OperatorHunt):
         max_runs: int | None = None,
         idle: float = DEFAULT_IDLE_PERIOD_S,
         old_command: Sequence[str] = (),
+        allowed_ports: Sequence[int] = (),
     ) -> None:
         self.idle, self.has_idled, self._is_on_schedule = idle, False, False
         self.patience, self.limit = patience, limit or max(MIN_WAIT_TIMEOUT_S, 4 * patience)
         waiting = WaitTimeouts(MIN_QUIET_PERIOD_S, patience, self.limit, lambda cluster: True)
-        self.process = ProcessRunner(command, waiting, old_command)
+        self.process = ProcessRunner(command, waiting, old_command, allowed_ports)
         super().__init__(
             self.process,
             config,

@@ -6,7 +6,6 @@ files cannot be mounted, so the paths in its arguments and variables are replace
 
 from __future__ import annotations
 
-import os
 import re
 import shlex
 import shutil
@@ -35,6 +34,7 @@ from wavetank.programs.operators.process.volume_files import (
 )
 from wavetank.programs.operators.process.webhook_routes import (
     certificate_dns_names,
+    operator_ports_by_service,
     operator_webhook_names,
 )
 from wavetank.programs.operators.service_account import (
@@ -44,10 +44,14 @@ from wavetank.programs.operators.service_account import (
     service_account_token,
 )
 from wavetank.programs.operators.simulation import OperatorSimulation
-from wavetank.programs.processes.host_loopback import host_listeners
-from wavetank.programs.processes.isolation import LinuxNamespaces
+from wavetank.programs.processes.host_loopback import RefusedConnections, host_listeners
+from wavetank.programs.processes.isolation import LinuxNamespaces, isolation_error
 from wavetank.programs.processes.listener import HttpListener
-from wavetank.programs.processes.process_group import ProcessGroup, kubeconfig_path
+from wavetank.programs.processes.process_group import (
+    ProcessGroup,
+    inherited_environment,
+    kubeconfig_path,
+)
 from wavetank.programs.serve.credentials import build_kubeconfig
 from wavetank.programs.serve.faults import OTHER_CLIENT
 from wavetank.programs.serve.server import HOST
@@ -97,6 +101,8 @@ class OperatorPod:
         self._mounts: dict[str, tuple[str, str]] = {}
         self._written: dict[str, FileContents] = {}
         self._revision = 0
+        self._refused = RefusedConnections()
+        self._blocked_ports: set[int] = set()
         self.on_start: Callable[[Sequence[str]], None] = lambda taken: None
         self.namespaces = LinuxNamespaces()
         self._is_in_cluster = self.namespaces.is_isolated and certificates.can_issue_certificates()
@@ -122,15 +128,13 @@ class OperatorPod:
         is_first = self._container is None
         container = self._container = self._read_container()
         if self._manager is not None:
-            variables = container.variables(os.environ)
+            variables = container.variables(inherited_environment())
             words = arguments_after_command(self._manager.container, self._command)
             arguments = [expand_references(word, variables) for word in words]
         if is_first:
             self._mount(container, variables)
         if is_first and self.namespaces.is_isolated:
-            addresses = [e for e in host_listeners() if e[1] not in self._simulation.own_ports]
-            with self.namespaces.entered(network_only=True):
-                self.listener.relay.listen(addresses, self._note_host_service)
+            self._relay_allowed_ports()
         if not self.namespaces.is_isolated:
             arguments = list(self._without_namespaces(arguments))
             variables = {name: self._relocated(value) for name, value in variables.items()}
@@ -155,7 +159,27 @@ class OperatorPod:
         """Kill the operator and release everything."""
         self.process.kill()
         self.listener.close()
+        self._refused.close()
         self.namespaces.close()
+
+    def _relay_allowed_ports(self) -> None:
+        addresses = host_listeners()
+        allowed = self._simulation.allowed_ports
+        # wavetank itself is refused at these until the operator listens.
+        webhooks = operator_ports_by_service(self._simulation.config).values()
+        self._blocked_ports = {port for _, port in addresses}.difference(allowed, webhooks)
+        relayed = [each for each in addresses if each[1] in allowed]
+        with self.namespaces.entered(network_only=True):
+            self.listener.relay.listen(relayed, self._note_host_service)
+            self._refused.observe()
+
+    def note_blocked_ports(self) -> None:
+        """Record the attempts since the last call to reach a service of the host."""
+        for port in self._refused.take_ports():
+            if port in self._blocked_ports:
+                self._simulation.note_refusal(
+                    f"reach port {port} of this machine without --allow-port {port}"
+                )
 
     def _note_host_service(self, port: int) -> None:
         self._note(
@@ -228,9 +252,8 @@ class OperatorPod:
         try:
             self.namespaces.mount(sources, [*keep, self._home])
         except OSError as error:
-            raise BadInput(
-                f"cannot mount the operator's volumes ({error}); WAVETANK_ISOLATION=0 runs it "
-                "without namespaces"
+            raise isolation_error(
+                f"its volumes cannot be mounted ({error}); change their mountPath"
             ) from None
 
     def _write_tls_kubeconfig(self) -> None:
@@ -312,7 +335,8 @@ class OperatorPod:
         if arguments:
             yield f"arguments: {shlex.join(written if is_expanded else arguments)}"
         if variables:
-            names = (f"{n} (from your environment)" if n in os.environ else n for n in variables)
+            inherited = inherited_environment()
+            names = (f"{n} (from your environment)" if n in inherited else n for n in variables)
             yield f"variables: {', '.join(names)}"
         if paths := [path for path, (volume, _) in self._mounts.items() if volume[0] != "."]:
             how = "" if self.namespaces.is_isolated else " (only where a setting names them)"

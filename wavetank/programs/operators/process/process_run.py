@@ -190,6 +190,7 @@ class ProcessRun(OperatorSimulation, ABC):
 
     def _note_changes(self) -> bool:
         self.pod.update_files()
+        self.pod.note_blocked_ports()
         if has_changed := self._activity.follow(self.session.plane):
             self._note_activity()
         return has_changed
@@ -274,6 +275,7 @@ class ProcessRun(OperatorSimulation, ABC):
             self.agenda.after(seconds, self._start)
 
     def _note_exit(self) -> None:
+        self.pod.note_blocked_ports()
         reason = f"exited with code {self.process.exit_code}"
         error = BadInput(f"{self.process.error(reason)}{self._describe_missing_kinds()}")
         if not self.has_connected and not self.fate.struck:

@@ -13,7 +13,6 @@ from wavetank.core.support.errors import BadInput
 from wavetank.core.support.platforms import require_posix
 from wavetank.core.support.watchdog import guarded_temp_folder
 from wavetank.programs.operators.interface import OperatorExitError, OperatorRun, OperatorRunner
-from wavetank.programs.operators.manager import manager_in_config
 from wavetank.programs.operators.mock_skeleton import noting_mock_skeleton
 from wavetank.programs.operators.process.certificates import can_issue_certificates
 from wavetank.programs.operators.process.process_run import ProcessRun, WaitTimeouts
@@ -25,27 +24,31 @@ from wavetank.programs.operators.watch_scope import reject_unwatched_samples
 from wavetank.programs.processes.go_clock import UncontrollableError, resolve_go_binary
 from wavetank.programs.serve.fault_schedule import FaultSchedule
 
-_PORT_IN_USE_PATTERN = re.compile(rb"(?im)^.*(?:address (?:already )?in use|EADDRINUSE).*$")
 _TLS_ERROR_PATTERN = re.compile(rb"(?i)protocol|ssl|\btls|https(?!://)|certificate.authority")
 
 
 class ProcessRunner(OperatorRunner):
     """Runs ``command``, and ``old_command`` before an upgrade. ``waiting`` applies to the next run.
 
+    ``allowed_ports`` are the ports of the host's loopback that the operator may reach.
     ``longest_pause`` is the longest idle time after which the operator wrote in a fault-free run.
     ``why_real_time`` says why the operator's clock is not simulated, or is "" if it is.
     ``on_first_start`` is called with lines that say what the operator gets from its manifests.
     """
 
     def __init__(
-        self, command: Sequence[str], waiting: WaitTimeouts, old_command: Sequence[str] = ()
+        self,
+        command: Sequence[str],
+        waiting: WaitTimeouts,
+        old_command: Sequence[str] = (),
+        allowed_ports: Sequence[int] = (),
     ) -> None:
         require_posix("--operator with a command")
         self.command, self.waiting = tuple(command), waiting
         self.old_command = tuple(old_command)
         self.longest_pause = 0.0
         self._has_run = self._needs_tls = False
-        self._own_ports: set[int] = set()
+        self.allowed_ports = allowed_ports
         self.why_real_time = ""
         try:
             for program in (self.command[0], *old_command[:1]):
@@ -82,13 +85,10 @@ class ProcessRunner(OperatorRunner):
                 self.old_command,
             )
             cluster.pod.on_start, cluster.needs_tls = self._announce, self._needs_tls
-            cluster.own_ports = self._own_ports
+            cluster.allowed_ports = self.allowed_ports
             stack.enter_context(noting_mock_skeleton(cluster.refused))
             try:
                 cluster.play()
-                if not self._has_run and self._has_port_conflict(cluster):
-                    fate = FaultSchedule(fate.seed, fate.given, without=fate.without)
-                    return self.run(config, operations, fate)
                 if not self._has_run:
                     _require_operator_activity(self.name, cluster)
             except UncontrollableError as error:
@@ -96,11 +96,13 @@ class ProcessRunner(OperatorRunner):
                     raise BadInput(f"{self.name}: {error}") from None
                 self.why_real_time = str(error)
                 return self.run(config, operations, fate)
-            except BadInput:
-                if self._has_run or not self._has_port_conflict(cluster):
-                    if not self._may_need_tls(cluster):
-                        raise
-                    self._needs_tls = True
+            except BadInput as error:
+                if not self._may_need_tls(cluster):
+                    if cluster.refused:
+                        attempts = describe_failed_attempts([*cluster.refused])
+                        error.args = (f"{error}\nthe operator {attempts}",)
+                    raise
+                self._needs_tls = True
                 fate = FaultSchedule(fate.seed, fate.given, without=fate.without)
                 return self.run(config, operations, fate)
         self._has_run = True
@@ -114,24 +116,6 @@ class ProcessRunner(OperatorRunner):
             (),
             tuple(cluster.exits),
         )
-
-    def _has_port_conflict(self, simulation: ProcessRun) -> bool:
-        """Return whether the operator wants a port that leads to the host, and leave it that port.
-
-        If its log does not say which, it is a port in its command or manifests, or else any.
-        """
-        lines = _PORT_IN_USE_PATTERN.findall(simulation.process.log_from(0))
-        relayed = simulation.pod.listener.relay.ports
-        if not (lines and relayed):
-            return False
-        manager = manager_in_config(simulation.config)
-        settings = repr((self.command, manager and manager.container)).encode()
-        named = (
-            relayed.intersection(map(int, re.findall(rb"\b\d{1,5}\b", text)))
-            for text in (b" ".join(lines), settings)
-        )
-        self._own_ports |= next(filter(None, named), relayed)
-        return True
 
     def _may_need_tls(self, simulation: ProcessRun) -> bool:
         """Return whether the first run may have failed because a client refuses plain HTTP."""
@@ -158,7 +142,4 @@ def _require_operator_activity(name: str, simulation: ProcessRun) -> None:
     if simulation.last_effect is None:
         reject_unwatched_samples(name, simulation)
     if not (simulation.writes or simulation.is_cut_short or simulation.has_rejections):
-        why = (
-            f", and {describe_failed_attempts([*simulation.refused])}" if simulation.refused else ""
-        )
-        raise simulation.process.error(f"made no API writes in response to any user operation{why}")
+        raise simulation.process.error("made no API writes in response to any user operation")

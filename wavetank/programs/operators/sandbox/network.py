@@ -2,7 +2,7 @@
 
 There are three guards. ``socket`` is replaced, so that clients get in-memory connections or
 ordinary errors. An audit hook stops Python code that bypasses it, and child processes. On Linux, a
-seccomp filter also stops C extensions.
+seccomp filter also stops C extensions, and the programs that they start.
 """
 
 from __future__ import annotations
@@ -114,7 +114,7 @@ def install_network(scheduler: Scheduler) -> None:
         raise _network_blocked_error(attempt, EACCES)
 
     sys.addaudithook(audit)
-    _install_seccomp_filter()
+    install_seccomp_filter()
 
 
 def _install_resolver(scheduler: Scheduler) -> None:
@@ -220,11 +220,11 @@ def _build_simulated_socket_class(scheduler: Scheduler) -> type[socket.socket]:
     return SimulatedSocket
 
 
-def _install_seccomp_filter() -> None:
-    """Make the kernel fail the network system calls with EACCES, where it supports that."""
+def install_seccomp_filter() -> bool:
+    """Make the kernel fail the network system calls with EACCES. Return whether it does."""
     machine = os.uname().machine
     if sys.platform != "linux" or machine not in _BLOCKED_SYSCALLS:
-        return
+        return False
     architecture, numbers = _BLOCKED_SYSCALLS[machine]
     load, jump_if_equal, give, allow, fail = 0x20, 0x15, 0x06, 0x7FFF0000, 0x50000 | EACCES
     instructions = [
@@ -243,4 +243,4 @@ def _install_seccomp_filter() -> None:
     prctl = ctypes.CDLL(None).prctl
     prctl.argtypes = [ctypes.c_int, *[ctypes.c_ulong] * 4]
     prctl(set_no_new_privileges, 1, 0, 0, 0)
-    prctl(set_seccomp, filter_mode, ctypes.addressof(program), 0, 0)
+    return not prctl(set_seccomp, filter_mode, ctypes.addressof(program), 0, 0)
