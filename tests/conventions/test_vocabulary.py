@@ -62,8 +62,6 @@ def names_and_prose(source: str) -> Iterator[tuple[int, str]]:
                 yield from enumerate(docstring.split("\n"), node.lineno)
             case ast.Constant():
                 pass
-            case ast.Call(func=ast.Name(id="keyword_aliases")):
-                pass  # exempt: its arguments are the keywords of earlier releases
             case _:
                 nodes += ast.iter_child_nodes(node)
                 yield from ((node.lineno, name) for name in identifiers_of(node))
@@ -114,7 +112,6 @@ def test_no_file_uses_a_retired_word() -> None:
         ("x = 1\ny = 2  # as told", "2: 'told' is retired; use reported, notified or received"),
         ('"""Summary.\n\nIt calms down."""', "3: 'calms' is retired; use recovery"),
         ('x = 1\n"""All worlds."""', "2: 'worlds' is retired; use state or model"),
-        ("keyword_aliases(world='state')(calm)", "1: 'calm' is retired; use recovery"),
         ("Layer = Model", "1: 'Layer' is retired; use model"),
     ],
 )
@@ -132,7 +129,6 @@ def test_a_retired_word_in_a_path_is_reported(path: str) -> None:
     [
         "import wavetank\nplayer = Replayer()",
         "row = {'world': f'calm {name}'}",
-        "@keyword_aliases(world='state')\ndef step(state): ...",
         "def test_scaling(tank_simulation): ...  # also with --tank-model",
         '# the phase "calm" of a report',
     ],

@@ -16,7 +16,7 @@ for model in sys.argv[2:]:
     show = lambda run: print(model, [action.sentence() for action in run.actions])
     options = HuntOptions(order.variants, order.names, order.swarm, on_run=show)
     seed = int(sys.argv[1])
-    hunt(order.layer, order.config, order.asked, budget=order.budget, seed=seed, ground=options)
+    hunt(order.model, order.config, order.asked, budget=order.budget, seed=seed, ground=options)
 """
 
 

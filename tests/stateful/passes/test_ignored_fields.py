@@ -72,7 +72,7 @@ def test_a_machine_names_them_also_for_applied_objects(path):
     case = Web.TestCase()
     case.settings = settings(case.settings, max_examples=1, stateful_step_count=3)
     case.runTest()
-    (totals,) = (each for each in pop_totals() if each.machine == "Web")
+    (totals,) = (each for each in pop_totals() if each.facts.machine == "Web")
     assert {f"  {FIELDS}", f"  {HOOKS}"} <= {*totals.describe()}
 
 
