@@ -12,7 +12,11 @@ from wavetank.manifests import adapters
 
 REGISTRIES = {
     "wavetank.core.models": ("_models", "_model_locations", "_rules", "_controllers"),
-    "wavetank.core.support.secret_texts": ("HIDDEN_IN_TRACES", "HIDDEN_IN_MESSAGES"),
+    "wavetank.core.support.secret_texts": (
+        "HIDDEN_IN_TRACES",
+        "HIDDEN_IN_MESSAGES",
+        "LITERAL_PASSWORDS",
+    ),
     "wavetank.manifests.secret_values": ("SECRET_VARIABLES",),
     "wavetank.core.extensions": ("_loaded", "_module_names"),
     "wavetank.programs.operators.mocks": ("_mocks",),

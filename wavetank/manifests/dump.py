@@ -17,6 +17,7 @@ from typing import Any
 import attrs
 
 from wavetank.core.support.namespaces import current_namespace
+from wavetank.core.support.secret_texts import register_passwords
 from wavetank.manifests.adapters import adapter_for
 from wavetank.manifests.approximations import REPLICATION_CONTROLLER
 from wavetank.manifests.dump_gaps import MASK, require_no_gaps
@@ -124,6 +125,7 @@ class _ParsedDump:
         self._skipped_by_kind: dict[str, dict[str, int]] = {}
         line, previous_offset, has_masks = 1, 0, any(each in text for each in MASK_HINTS)
         _hide_secrets_of(name, text)
+        samples: dict[object, Any] = {}
         for item in parse_items(text):
             line += text.count("\n", previous_offset, item.starts)
             previous_offset = item.starts
@@ -134,10 +136,14 @@ class _ParsedDump:
                 is_pod = item.data["kind"] == "Pod" and item.data["apiVersion"] == "v1"
                 data = item.data
                 found: Sequence[Any] = (self._pod(data) if is_pod else _decode_builtin(data),)
+                # The pods of one template have the same passwords.
+                prefix = data["metadata"].get("generateName")
+                samples.setdefault((found[0].metadata.namespace, prefix or item.starts), data)
             except (UnsupportedSyntax, Undecodable, LookupError, TypeError, AttributeError):
                 found = self._read_with_regular_reader(item, place)
             self.objects += found
             self.places += [place] * len(found)
+        register_passwords(list(samples.values()))
 
     def _read_with_regular_reader(self, item: ParsedItem, place: SourceLocation) -> Sequence[Any]:
         """Parse one item with the regular reader, preserving its document and line numbers."""

@@ -8,10 +8,8 @@ the invariant holds. One that needs its pytest test is skipped: that is the regr
 
 from __future__ import annotations
 
-import warnings
 from collections.abc import Iterator
 from contextlib import suppress
-from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -71,10 +69,6 @@ _DRIVER_DESCRIPTIONS = {
     "explore": "exhaustive search",
     "machine": "Hypothesis state machine",
 }
-
-
-class SecretInTraceWarning(UserWarning):
-    """A saved trace has the value of a Secret, because it would not replay with a placeholder."""
 
 
 class TraceDrift(pytest.PytestWarning):
@@ -375,23 +369,12 @@ def report_deviation_impact(item: pytest.Item, trace: Trace, folder: Path | None
     ]
 
 
-def _warn_of_saved_trace(item: pytest.Item, message: str) -> None:
-    """Warn in a failed test. ``-W error`` must not raise here, or the failure's report is lost."""
-    warning = SecretInTraceWarning(message)
-    try:
-        item.warn(warning)
-    except SecretInTraceWarning:
-        with warnings.catch_warnings(action="always"):
-            item.warn(warning)
-
-
 def save_counterexample(item: pytest.Item, trace: Trace, folder: Path | None) -> Path | None:
     """Save a counterexample, list it in the terminal summary, and return its path or None.
 
     If the file cannot be written, the summary says so and the counterexample is still reported.
     """
-    with listen_for_warnings(partial(_warn_of_saved_trace, item)):
-        result = save_traces((trace,), folder)
+    result = save_traces((trace,), folder)
     if result.complaint:
         item.user_properties.append(("wavetank hunt", result.complaint))
     for path in result.saved:

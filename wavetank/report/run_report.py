@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import zlib
 from base64 import b64encode
 from collections.abc import Callable, Sequence
@@ -11,6 +10,7 @@ from typing import Any, NamedTuple
 
 from attrs import define, field, frozen
 
+from wavetank.core.support.secret_texts import format_json
 from wavetank.core.traces.secret_copies import without_secret_copies
 from wavetank.core.traces.trace import Trace
 from wavetank.report.focus import EventRanker
@@ -71,7 +71,7 @@ class _PackedTraces:
             focus = EventRanker.of(drawn)  # the trace is new, so no replay needs to confirm it
             data = describe_outcome(drawn, focus) | StepEncoder(focus).encode_from(0)
             self._references[id(trace)] = {"length": data["length"], "packed": len(self.packed)}
-            self.packed.append(b64encode(zlib.compress(json.dumps(data).encode())).decode())
+            self.packed.append(b64encode(zlib.compress(format_json(data).encode())).decode())
         return self._references[id(trace)]
 
 

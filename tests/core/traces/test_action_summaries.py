@@ -98,6 +98,14 @@ def run_and_save(folder, source, *options):
     return str(result.stdout), path
 
 
+def run_without_saving(folder, source, *options):
+    Path("test_app.py").write_text(dedent(HEADER) + dedent(source))
+    result = run_pytest_in_fork(folder, "--tank-save", "traces", "test_app.py", *options)
+    result.assert_outcomes(failed=1)
+    assert not list(Path("traces").glob("*.json"))
+    return " ".join(str(result.stdout).split())
+
+
 SENDERS = {
     "rule": """
         class App(Base):
@@ -134,7 +142,7 @@ def test_a_machine_saves_a_placeholder_and_fails_again(tmp_path, sender):
 
 
 @pytest.mark.parametrize("options", [(), STRICT], ids=["default", "error"])
-def test_pytest_warns_of_a_value_that_the_steps_need(tmp_path, options):
+def test_a_trace_whose_steps_need_a_value_is_not_saved(tmp_path, options):
     source = """
         def test_hook(tank_simulation):
             cluster = tank_simulation("app.yaml")
@@ -146,12 +154,11 @@ def test_pytest_warns_of_a_value_that_the_steps_need(tmp_path, options):
             cluster.run_for(20)
             assert cluster.state.objects("Pod")
         """
-    output, path = run_and_save(tmp_path, source, "--tank-fix-seconds", "0", *options)
-    assert "sleep 12" in path.read_text()
-    assert "SecretInTraceWarning: a trace keeps a Secret's value in a field 'command'" in output
+    output = run_without_saving(tmp_path, source, "--tank-fix-seconds", "0", *options)
+    assert "Secret's value in the field 'command'; set WAVETANK_SAVE_SECRETS=1" in output
 
 
-def test_pytest_warns_of_a_value_in_the_argument_of_a_rule(tmp_path):
+def test_a_trace_with_a_value_in_the_argument_of_a_rule_is_saved_on_request(tmp_path, monkeypatch):
     source = """
         class App(Base):
             @rule(url=st.just(PASSWORD))
@@ -160,5 +167,9 @@ def test_pytest_warns_of_a_value_in_the_argument_of_a_rule(tmp_path):
 
         TestApp = App.TestCase
         """
-    output, _ = run_and_save(tmp_path, source, *STRICT)
-    assert "keeps a Secret's value in an argument of the rule configure" in output
+    output = run_without_saving(tmp_path, source, *STRICT)
+    assert "Secret's value in an argument of the rule configure" in output
+    assert PASSWORD not in output
+    monkeypatch.setenv("WAVETANK_SAVE_SECRETS", "1")
+    _, path = run_and_save(tmp_path, source)
+    assert PASSWORD in path.read_text()

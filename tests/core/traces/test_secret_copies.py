@@ -14,7 +14,7 @@ from tests.core.variants.shared_starts import shared_starts  # noqa: F401
 from tests.support.apart import run_pytest_in_fork
 from wavetank.cli import main
 from wavetank.core.runs.run import state_digests
-from wavetank.core.support.input_warnings import listen_for_warnings
+from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.replay import replay, run_enabled_steps
 from wavetank.core.traces.trace import Trace
 from wavetank.core.traces.trace_file import dump_trace, load_trace, read_trace
@@ -145,16 +145,19 @@ def test_a_saved_trace_has_no_copy_and_the_same_pods(tank_simulation, kind, pass
 
 
 @pytest.mark.parametrize("setting", ["sleep 12", "Deployment", "Prefix"])
-def test_a_setting_of_the_model_keeps_no_password_in_the_trace(tank_simulation, setting):
+def test_a_setting_of_the_model_keeps_no_password_in_the_trace(
+    tank_simulation, setting, monkeypatch
+):
     Path("app.yaml").write_text(manifests(setting=setting))
     cluster = tank_simulation("app.yaml", check_model=False)
     cluster.kubectl.scale("web", 0)
     cluster.run_for(20)
     trace = trace_of(cluster)
-    warnings = []
-    with listen_for_warnings(warnings.append):
-        text = dump_trace(trace)
-    assert any("'command'" in each for each in warnings) == (setting == "sleep 12")
+    if setting == "sleep 12":
+        with pytest.raises(BadInput, match=r"in the field 'command'; set WAVETANK_SAVE_SECRETS=1"):
+            dump_trace(trace)
+        monkeypatch.setenv("WAVETANK_SAVE_SECRETS", "1")
+    text = dump_trace(trace)
     assert "sleep 12; flush -predacted_" in text
     assert "MARKER" not in text
     assert pods_after(load_trace(text, "trace")) == pods_after(trace)

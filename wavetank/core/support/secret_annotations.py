@@ -12,6 +12,17 @@ FREE_TEXT_FIELDS = frozenset(
 )
 """Fields that accept any text, so a copied value can be replaced without making them invalid."""
 
+LABEL_FIELDS = frozenset(
+    (
+        "labels",
+        "matchLabels",
+        "matchExpressions",
+        "matchLabelExpressions",
+        "selector",
+        "nodeSelector",
+    )
+)
+
 MIN_SEARCHED_LENGTH = 6
 """Length below which a value is not searched for in free text, where it would match by chance."""
 

@@ -14,6 +14,7 @@ from wavetank.core.extensions import Extension, extensions_needed_by, loaded_ext
 from wavetank.core.runs.run import Run, state_digests
 from wavetank.core.support.platforms import with_slashes
 from wavetank.core.traces.objects_read import Reads, code_name, recording_reads
+from wavetank.core.traces.secret_copies import register_passwords_of
 from wavetank.core.traces.trace import Trace
 from wavetank.core.variants.restrictions import cluster_config
 from wavetank.invariants.checker import Checker
@@ -67,6 +68,7 @@ def build_trace(
         trace = redact_trace(trace)
     if not digested:
         return trace
+    register_passwords_of(trace.config, *trace.actions)
     digests = state_digests(run.model, trace.config, trace.actions)
     objects_read = _objects_read_by_invariant(run, finding.invariant)
     return evolve(trace, digests=digests, objects_read=objects_read, read_inputs=trace.inputs)

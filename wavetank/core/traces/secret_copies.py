@@ -1,14 +1,15 @@
-"""Replaces the copies of Secrets' values in a trace that is about to be saved or drawn.
+"""Replaces passwords and the copies of Secrets' values in a trace that is to be saved or drawn.
 
 The run had the real values. The trace gets numbered placeholders, and is played again to confirm
 that it takes the same course. A copy on which the course depends, such as ``sleep 30`` in a preStop
-hook, is a setting of the model, and stays.
+hook, cannot be replaced, so such a trace is saved only on request.
 """
 
 from __future__ import annotations
 
-import json
+import os
 from collections.abc import Callable, Iterator
+from functools import partial
 from typing import Any
 
 from attrs import define, evolve, field
@@ -17,12 +18,13 @@ from wavetank.core.defects.bank import defect_named, put_back
 from wavetank.core.extensions import invariants_named
 from wavetank.core.models import model_named
 from wavetank.core.runs.run import Run, sampled_digests
-from wavetank.core.support.input_warnings import report_warning
+from wavetank.core.support.errors import BadInput
+from wavetank.core.support.passwords import map_embedded_json, map_passwords
 from wavetank.core.support.secret_annotations import REDACTED
 from wavetank.core.support.secret_texts import (
-    HIDDEN_IN_MESSAGES,
     HIDDEN_IN_TRACES,
     hide_in_message,
+    register_passwords,
     replace_values,
 )
 from wavetank.core.traces.action_summaries import has_summary, summary_in, without_summary
@@ -34,7 +36,6 @@ from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.invariants.statements import copy_facts
 from wavetank.model.api.codec import decode, encode
-from wavetank.model.api.json_text import parse_json_object
 from wavetank.model.controllers.new_replica_set import template_digest, template_hash
 from wavetank.model.controllers.revisions import hash_controller_revision, template_to_patch
 from wavetank.model.frozen_map import FrozenMap
@@ -43,11 +44,49 @@ _Copy = tuple[str, str]
 """A value, and the name of a field that has it."""
 
 
+_PASSWORD_FIELD = "password"
+"""Stands for any field in which a password is recognized by its place."""
+
+SAVE_SECRETS_VARIABLE = "WAVETANK_SAVE_SECRETS"
+
+
+class TraceNeedsSecret(BadInput):
+    """A trace is not saved, because it replays only with a password or a Secret's value."""
+
+
+def register_passwords_of(*values: Any) -> None:
+    """Keep the literal passwords of a configuration or of actions out of all output."""
+    register_passwords([to_json_data(each, terse=True) for each in values])
+
+
 def without_secret_copies(trace: Trace) -> Trace:
-    """Return the trace without the values of the Secrets that this process has read."""
-    cluster = cluster_config(trace.config)
-    if cluster is None or not HIDDEN_IN_TRACES:
-        return trace
+    """Return the trace without the passwords and values of Secrets that its steps do not need."""
+    return _redact(trace)[0]
+
+
+def safe_to_save(trace: Trace) -> Trace:
+    """Like :func:`without_secret_copies`, but raises ``TraceNeedsSecret`` if one would remain."""
+    hidden, fields = _redact(trace)
+    places = [f"the field {name!r}" for name in fields]
+    for call in trace.machine.calls if trace.machine else ():
+        arguments = call.arguments or ""
+        if hide_in_message(arguments) != arguments:
+            places.append(f"an argument of the rule {call.rule}")
+    if places and os.getenv(SAVE_SECRETS_VARIABLE) != "1":
+        raise TraceNeedsSecret(
+            f"the trace replays only with a password or a Secret's value in {places[0]}; "
+            f"set {SAVE_SECRETS_VARIABLE}=1 to save it with that value"
+        )
+    return hidden
+
+
+def _redact(trace: Trace) -> tuple[Trace, list[str]]:
+    """Return the trace with placeholders, and the names of the fields that have to keep a value."""
+    if cluster_config(trace.config) is None:
+        return trace, []
+    inputs = (trace.config, *map(without_summary, (*trace.actions, *trace.loop)))
+    data = [*(to_json_data(each, terse=True) for each in inputs), trace.made_by.get("plan", "")]
+    register_passwords(data)
     trace = evolve(
         trace,
         evidence=tuple(copy_facts(hide_in_message(each), each) for each in trace.evidence),
@@ -56,36 +95,25 @@ def without_secret_copies(trace: Trace) -> Trace:
             for each in trace.explanation
         ),
     )
-    _warn_of_rule_arguments(trace)
     everything = _Redaction()
-    for each in (trace.config, *map(without_summary, (*trace.actions, *trace.loop))):
-        everything.in_data(to_json_data(each, terse=True))
+    everything.in_data(data)
     if not everything.found:
-        return trace
+        return trace, []
     model = model_named(trace.model)
     checked = (
         () if trace.is_own_check else invariants_named(model, trace.invariant, trace.defect or "")
     )
     with put_back(defect_named(trace.defect) if trace.defect else None):
-        hidden = _hide_most(trace, checked, list(everything.found))
+        hidden, kept = _hide_most(trace, checked, list(everything.found))
         if hidden is trace or not trace.digests:
-            return hidden
+            return hidden, kept
         digests = sampled_digests(model, hidden.config, hidden.actions)
-    return evolve(hidden, digests=digests, version=TRACE_VERSION)
+    return evolve(hidden, digests=digests, version=TRACE_VERSION), kept
 
 
-def _warn_of_rule_arguments(trace: Trace) -> None:
-    """A replay calls a rule with the saved arguments, so they stay as they are."""
-    for call in trace.machine.calls if trace.machine else ():
-        arguments = call.arguments or ""
-        if replace_values(arguments, HIDDEN_IN_MESSAGES, lambda value: REDACTED) != arguments:
-            report_warning(
-                f"a trace keeps a Secret's value in an argument of the rule {call.rule}, "
-                "because a replay needs it; let the rule read the value from a variable"
-            )
-
-
-def _hide_most(trace: Trace, checked: tuple[Invariant, ...], copies: list[_Copy]) -> Trace:
+def _hide_most(
+    trace: Trace, checked: tuple[Invariant, ...], copies: list[_Copy]
+) -> tuple[Trace, list[str]]:
     """Hide all copies at once; failing that, each value; and failing that, in each field."""
     workloads: dict[Any, None] = {}
     course = list(_play(trace, checked, workloads))
@@ -103,11 +131,7 @@ def _hide_most(trace: Trace, checked: tuple[Invariant, ...], copies: list[_Copy]
         if is_same:
             accepted.update(group)
             hidden = candidate
-    for name in sorted({name for _, name in set(copies) - accepted}):
-        report_warning(
-            f"a trace keeps a Secret's value in a field {name!r}, because its steps depend on it"
-        )
-    return hidden
+    return hidden, sorted({name for _, name in set(copies) - accepted})
 
 
 def _play(
@@ -174,7 +198,12 @@ class _Redaction:
         config = with_cluster_config(self.in_value(trace.config), template_hashes=hashes)
         actions = tuple(self._in_action(each, config) for each in trace.actions)
         loop = tuple(self._in_action(each, config) for each in trace.loop)
-        return trace.with_equivalent_inputs(config=config, actions=actions, loop=loop)
+        made_by = dict(trace.made_by)
+        if "plan" in made_by:  # the requests with which an operator is tested again
+            made_by["plan"] = self.in_data(made_by["plan"])
+        return trace.with_equivalent_inputs(
+            config=config, actions=actions, loop=loop, made_by=made_by
+        )
 
     def _in_action(self, action: Any, hidden_config: Any) -> Any:
         hidden = self.in_value(without_summary(action))
@@ -187,24 +216,27 @@ class _Redaction:
         hidden = self.in_data(data)
         return value if hidden == data else from_json_data(type(value), hidden, "a trace", "$")
 
-    def in_data(self, data: Any, name: str = "") -> Any:
+    def in_data(self, data: Any) -> Any:
+        """Replace the registered values in JSON data, and then the remaining literal passwords."""
+        return map_passwords(self._in_field(data), partial(self._placeholder, _PASSWORD_FIELD))
+
+    def _placeholder(self, name: str, value: str) -> str | None:
+        if self.chosen is not None and (value, name) not in self.chosen:
+            return None
+        self.found[value, name] = None
+        return f"{REDACTED}_{self._numbers.setdefault(value, len(self._numbers) + 1)}"
+
+    def _in_field(self, data: Any, name: str = "") -> Any:
         """Replace the copies in JSON data that is the content of the field ``name``."""
-
-        def placeholder(value: str) -> str | None:
-            if self.chosen is not None and (value, name) not in self.chosen:
-                return None
-            self.found[value, name] = None
-            return f"{REDACTED}_{self._numbers.setdefault(value, len(self._numbers) + 1)}"
-
         if isinstance(data, dict):
-            return {key: self.in_data(each, key) for key, each in data.items()}
+            return {key: self._in_field(each, key) for key, each in data.items()}
         if isinstance(data, list):
-            return [self.in_data(each, name) for each in data]
+            return [self._in_field(each, name) for each in data]
+        placeholder = partial(self._placeholder, name)
         if isinstance(data, int) and str(data) in HIDDEN_IN_TRACES and placeholder(str(data)):
             return 0
         if not isinstance(data, str):
             return data
-        if data not in HIDDEN_IN_TRACES and (embedded := parse_json_object(data)):
-            hidden = self.in_data(embedded)  # such as the manifest that `kubectl apply` sends
-            data = data if hidden == embedded else json.dumps(hidden, separators=(",", ":"))
+        if data not in HIDDEN_IN_TRACES:  # such as the manifest that `kubectl apply` sends
+            data = map_embedded_json(data, self._in_field) or data
         return replace_values(data, HIDDEN_IN_TRACES, placeholder)

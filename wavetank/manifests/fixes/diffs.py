@@ -10,13 +10,15 @@ import os
 import re
 from collections.abc import Collection, Iterator, Sequence
 from itertools import takewhile
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
+from wavetank.core.support.passwords import CREDENTIAL_KEY, map_passwords
 from wavetank.core.support.safe_text import escape_commands, escape_output
+from wavetank.core.support.secret_annotations import REDACTED
 from wavetank.manifests.documents import Document
 from wavetank.manifests.fixes.alignment import changed_ranges
 from wavetank.manifests.located_yaml import LocatedValue
-from wavetank.manifests.secret_values import CREDENTIAL_KEY, SecretValues
+from wavetank.manifests.secret_values import SecretValues
 
 CONTEXT_LINES = 3
 
@@ -48,10 +50,12 @@ class _Change(NamedTuple):
 
 
 def secret_lines(text: str, documents: Sequence[Document]) -> set[int]:
-    """Return the indexes of the lines that may hold a Secret's values, comments included."""
+    """Return the indexes of the lines that may hold a password or a Secret's values."""
     lines, found = text.split("\n"), set[int]()
     starts = [each.place.line - 1 for each in documents] + [len(lines)]
     for document, start, stop in zip(documents, starts, starts[1:], strict=False):
+        hidden = map_passwords(document.item.plain(), lambda password: REDACTED)
+        found.update(_password_lines(document.item, hidden, lines))
         if not _SECRET.search(document.text):
             continue
         while start and lines[start - 1].lstrip().startswith("#"):
@@ -60,6 +64,26 @@ def secret_lines(text: str, documents: Sequence[Document]) -> set[int]:
         shares_line = re.match(r"[^{]*\}", "".join(lines[stop : stop + 1])) is not None
         found.update(range(start, stop + shares_line), _value_lines(document.item))
     return {index for index in found if not _LINE_WITHOUT_VALUE.fullmatch(lines[index])}
+
+
+def _password_lines(item: LocatedValue, hidden: Any, lines: Sequence[str]) -> Iterator[int]:
+    """Yield the indexes of the lines of each value that differs in ``hidden``."""
+    if isinstance(item.value, dict):
+        for each, other in zip(item.value.values(), hidden.values(), strict=True):
+            yield from _password_lines(each, other, lines)
+    elif isinstance(item.value, list):
+        for each, other in zip(item.value, hidden, strict=True):
+            yield from _password_lines(each, other, lines)
+    elif item.plain() != hidden:
+        yield item.line - 1
+        letters = _letters_of(str(item.value))
+        following = range(item.line, len(lines))
+        yield from takewhile(lambda index: _letters_of(lines[index]) in letters, following)
+
+
+def _letters_of(text: str) -> str:
+    """Return what quoting, escaping and folding leave unchanged."""
+    return re.sub(r"\\.|\W", "", text)
 
 
 def _value_lines(item: LocatedValue) -> Iterator[int]:

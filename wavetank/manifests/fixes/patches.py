@@ -23,7 +23,9 @@ from attrs import evolve, field, frozen
 
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.log_commands import escape_log_commands
+from wavetank.core.support.passwords import map_passwords
 from wavetank.core.support.safe_text import escape_output
+from wavetank.core.support.secret_annotations import REDACTED
 from wavetank.core.traces.trace import DIFF_HEADING
 from wavetank.manifests import Manifests
 from wavetank.manifests.documents import Document, copy_line_numbers, split_documents
@@ -314,6 +316,7 @@ def _format_object(changed: ChangedObject) -> Iterator[str]:
         objects.insert(0, changed.new)
     if place.secrets:
         objects = map_strings(objects, place.secrets.hide)
+    objects = map_passwords(objects, lambda password: REDACTED)
     if place.release:
         yield f"Make {place.template or place.file} render this:"
     else:

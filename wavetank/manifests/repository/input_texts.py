@@ -10,9 +10,8 @@ from contextlib import suppress
 from typing import Any
 
 from wavetank.core.support.errors import BadInput
-from wavetank.core.support.secret_texts import decode_base64
+from wavetank.core.support.passwords import CREDENTIAL_NAME, decode_base64, passwords_in
 from wavetank.manifests.located_yaml import parse_documents
-from wavetank.manifests.secret_values import CREDENTIAL_KEY, passwords_in
 
 MAX_SUBCHART_DEPTH = 10
 
@@ -25,16 +24,7 @@ _NAME_FIELD = re.compile(
 )
 _DATA_FIELDS = ("data", "stringData", "valuesInline")
 _KEY = re.compile(r"[\w./-]+")
-_CREDENTIAL_FIELD = re.compile(
-    r"(?i)(?!existing|.*(?:name|ref)$).*(?:pass|pw|secret|token|cred|auth|key|salt|dsn|\bpin\b)"
-)
 _CREDENTIAL_SECTION = re.compile(r"(?i)(?!existing).*(?:password|secret|token|credential|keys$)")
-_PASSPHRASE = re.compile(
-    rf"""(?i)(?:{CREDENTIAL_KEY}|\bpwd)["']? *[:=] *("[^"\n]+"|'[^'\n]+'|[^;\n]+(?=;)|[^\s;,&]+)"""
-)
-"""A setting within a text. In quotes or in a connection string, its value may have spaces."""
-_CREDENTIAL_OPTION = re.compile(rf"(?i)(?=--){CREDENTIAL_KEY} +(?!-)(\S+)")
-"""An option of a command line whose value is the next argument."""
 
 
 class InputTexts:
@@ -76,8 +66,7 @@ class InputTexts:
     def _add(self, data: Any, key: str, has_names: bool = False, is_secret: bool = False) -> None:
         """Add the value of a field. With ``has_names``, it is a manifest or a kustomization."""
         if isinstance(data, list):
-            arguments = " ".join(each for each in data if isinstance(each, str))
-            self.credentials.update(_CREDENTIAL_OPTION.findall(arguments))
+            self.credentials.update(passwords_in([e for e in data if isinstance(e, str)]))
             for each in data:
                 self._add(each, key, has_names, is_secret)
         elif isinstance(data, dict):
@@ -96,9 +85,8 @@ class InputTexts:
             text = str(data).strip()
             self.values.add(text)
             self.public.update(_TEMPLATE_MESSAGE.findall(text))
-            self.credentials.update(passwords_in(text), _CREDENTIAL_OPTION.findall(text))
-            self.credentials.update(each.strip("\"'") for each in _PASSPHRASE.findall(text))
-            if is_secret or _CREDENTIAL_FIELD.match(key):
+            self.credentials.update(passwords_in(text))
+            if is_secret or CREDENTIAL_NAME.match(key):
                 self.credentials.update((text, decode_base64(text)))
             self._embedded.add((text, key, has_names, is_secret))
 

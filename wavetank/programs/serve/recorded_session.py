@@ -14,6 +14,7 @@ from typing import Any
 from attrs import frozen
 
 from wavetank.core.support.errors import BadInput
+from wavetank.core.support.secret_texts import may_stand_for
 from wavetank.core.traces.secrets import redact_calls
 from wavetank.core.traces.trace_file import read_trace
 from wavetank.model.api.json_text import parse_json, parse_json_object
@@ -75,7 +76,9 @@ def describe_divergence(before: Sequence[Call], now: Sequence[Call]) -> str:
     for number, (old, new) in enumerate(
         zip_longest(redact_calls(before), redact_calls(now)), start=1
     ):
-        if _comparison_key(old) != _comparison_key(new):
+        saved = _comparison_key(old)
+        sent = _comparison_key(new)
+        if saved != sent and not may_stand_for(repr(saved), repr(sent)):
             labels = [f"{each.method} {each.path}" if each else "nothing" for each in (old, new)]
             if labels[0] == labels[1]:
                 return f"request {number} ({labels[0]}) has a different body than in the recording"

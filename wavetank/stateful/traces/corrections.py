@@ -49,6 +49,8 @@ def is_due_to_correction(
 
 def has_saved_configuration(trace: Trace, run: Run[Any]) -> bool:
     """Return whether the machine's manifests and options still give the trace's configuration."""
+    if run.config == trace.config:  # an earlier release saved literal passwords
+        return True
     now = without_secret_copies(evolve(trace, config=run.config, digests=()))
     return bool(now.config == trace.config)
 
