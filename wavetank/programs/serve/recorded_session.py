@@ -14,6 +14,8 @@ from typing import Any
 from attrs import frozen
 
 from wavetank.core.support.errors import BadInput
+from wavetank.core.support.passwords import map_passwords
+from wavetank.core.support.secret_annotations import REDACTED
 from wavetank.core.support.secret_texts import may_stand_for
 from wavetank.core.traces.secrets import redact_calls
 from wavetank.core.traces.trace_file import read_trace
@@ -99,4 +101,4 @@ def _comparison_key(call: Call | None) -> tuple[object, ...]:
     if call is None:
         return ()
     body = parse_json_object(call.body) or call.body  # a saved one may have been reformatted
-    return call.method, call.path, call.content_type, body
+    return call.method, call.path, call.content_type, map_passwords(body, lambda e: REDACTED)
