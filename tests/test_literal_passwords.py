@@ -5,6 +5,7 @@ Each password has ``Zq`` and is otherwise different, so that none is hidden as a
 
 import json
 import re
+import subprocess
 import zlib
 from base64 import b64decode, b64encode
 from pathlib import Path
@@ -120,11 +121,13 @@ def test_no_report_of_check_has_a_password(format, capsys):
 
 def test_no_file_of_check_has_a_password(capsys):
     outputs = ["--write-test=web", "--save=out", "--save-all", "--html=page.html"]
-    main(["check", "app.yaml", *QUICK, *outputs, "--patch=fix.patch"])
-    assert "lifecycle" in Path("fix.patch").read_text()
+    main(["check", "app.yaml", *QUICK, *outputs])
+    assert "lifecycle" in Path("out/fixes.patch").read_text()
     assert_no_password("".join([*capsys.readouterr(), *written_files()]))
     traces = [read_trace(each) for each in Path("out").glob("*.json")]
     assert traces and all(replay(each).drifted is None for each in traces)
+    subprocess.run(["patch", "-p0", "-i", "out/fixes.patch"], check=True)
+    assert 'and Zq"12\n        lifecycle:' in Path("app.yaml").read_text()
 
 
 def test_a_password_changes_no_verdict(capsys):
@@ -148,6 +151,24 @@ TESTS = {
             faults = {}
             user_operations = ["delete_pod"]
             serves = requests_succeed("web")
+
+        TestWeb = Web.TestCase
+        """,
+    "drawn pod": """
+        from hypothesis import strategies as st
+        from hypothesis.stateful import rule
+        from wavetank.stateful import KubeMachine
+
+        class Web(KubeMachine):
+            manifests = "app.yaml"
+            start_converged = True
+            faults = {}
+            user_operations = []
+
+            @rule(data=st.data())
+            def inspect(self, data):
+                pod = data.draw(st.sampled_from(self.state.objects("Pod")))
+                assert self.state.get("Pod", pod.metadata.name).spec != pod.spec
 
         TestWeb = Web.TestCase
         """,
@@ -177,7 +198,7 @@ def test_pytest_shows_no_password_and_its_trace_fails_again(test, tmp_path):
     (path,) = Path("traces").glob("*.json")
     main(["show", str(path), "-o", "page.html", "--with", "test_web.py"])
     assert_no_password("".join([str(first.stdout), *written_files()]))
-    if test == "machine":
+    if test != "plain test":
         again = run_pytest_in_fork(tmp_path, str(path))
         assert "still violated" in str(again.stdout)
         assert_no_password(str(again.stdout))

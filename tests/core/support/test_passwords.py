@@ -77,6 +77,7 @@ def test_a_setting_that_is_named_like_a_credential_has_a_password(name, password
         *("AUTH_URL=http://auth-v2:8080/a@b", "PASSWORD_ENCRYPTION=scram-sha-256", "KEY=color"),
         *("GOOGLE_APPLICATION_CREDENTIALS=/etc/key.json", "existingSecret=db", "BYPASS=cache"),
         *("URL=postgres://app:$(PASSWORD)@db", "REPO=ssh://git@host/shop", "MAX_TOKENS=4096"),
+        "password=<secret>",
     ],
 )
 def test_a_harmless_setting_stays(setting):

@@ -101,6 +101,7 @@ def strings_in(data):
 @pytest.mark.usefixtures("no_margins", "shared_starts")
 def test_a_trace_replays_whichever_strings_a_secret_repeats(machine, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("WAVETANK_SAVE_SECRETS", "1")  # the steps need many of these strings
     objects = [workload("web", 2, {"args": ["--queue=orders-queue"]}), service("web")]
     Path("app.yaml").write_text(yaml.safe_dump_all(objects))
     with pytest.raises(AssertionError) as failure:

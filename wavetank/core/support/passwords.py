@@ -41,7 +41,7 @@ _FIELD_NAME = re.compile(rf"(?i)(?!existing).*(?:{_PASSWORD_WORD})$")
 _GENERATED = re.compile(r"(?=.*\d)(?:(?=.*[a-z])(?=.*[A-Z])[^\s.:]{8,}|[a-z\d]{20,})")
 _NO_PASSWORD = re.compile(
     r"(?i:true|false|yes|no|on|off|null|none|enabled|disabled|required|optional)|[\d~*{\[]?|[|>][+-]?"
-    r"|\{}|\[]"
+    r"|\{}|\[]|<[a-z ]+>"  # such as <any value> in the expected state of an operator
     r"|(?:\$[({]|\{\{|`|[a-z][\w+]*://).*|\$[A-Z_][A-Z\d_]*|\$[a-z_]+"  # a reference or a URL
     r"|\.{0,2}/[a-z]+(?:/[\w.-]+)*/?"  # a path
 )
@@ -79,7 +79,6 @@ _FORMS = (
     r"\b(?:Bearer|Basic) (?P<plain>(?![A-Za-z][a-z-]+\.?(?!\S))[\w.~+/=-]{8,})",
 )
 """Where a text has a password. The last group has it, unless a ``name`` is not a credential's."""
-_PATTERNS = tuple(map(re.compile, _FORMS))
 _MAY_HAVE_PASSWORD = re.compile(rf"(?i){_HINT}|@|mysql|mariadb|redis-cli|curl|Bearer|Basic")
 
 
@@ -105,8 +104,8 @@ def replace_passwords(text: str, replace: Replace) -> str:
         return found.string[found.start() : start] + value + found.string[stop : found.end()]
 
     if _MAY_HAVE_PASSWORD.search(text):
-        for pattern in _PATTERNS:
-            text = pattern.sub(replace_value, text)
+        for form in _FORMS:
+            text = re.sub(form, replace_value, text)
     return text
 
 

@@ -68,7 +68,7 @@ def build_trace(
         trace = redact_trace(trace)
     if not digested:
         return trace
-    register_passwords_of(trace.config, *trace.actions)
+    register_passwords_of(trace.config, trace.actions)
     digests = state_digests(run.model, trace.config, trace.actions)
     objects_read = _objects_read_by_invariant(run, finding.invariant)
     return evolve(trace, digests=digests, objects_read=objects_read, read_inputs=trace.inputs)

@@ -8,7 +8,7 @@ hook, cannot be replaced, so such a trace is saved only on request.
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from functools import partial
 from typing import Any
 
@@ -22,6 +22,7 @@ from wavetank.core.support.errors import BadInput
 from wavetank.core.support.passwords import map_embedded_json, map_passwords
 from wavetank.core.support.secret_annotations import REDACTED
 from wavetank.core.support.secret_texts import (
+    HIDDEN_IN_MESSAGES,
     HIDDEN_IN_TRACES,
     hide_in_message,
     register_passwords,
@@ -54,9 +55,10 @@ class TraceNeedsSecret(BadInput):
     """A trace is not saved, because it replays only with a password or a Secret's value."""
 
 
-def register_passwords_of(*values: Any) -> None:
-    """Keep the literal passwords of a configuration or of actions out of all output."""
-    register_passwords([to_json_data(each, terse=True) for each in values])
+def register_passwords_of(config: Any, actions: Iterable[Any] = ()) -> None:
+    """Keep the literal passwords of a cluster's configuration and actions out of all output."""
+    if cluster_config(config) is not None:
+        register_passwords([to_json_data(each, terse=True) for each in (config, *actions)])
 
 
 def without_secret_copies(trace: Trace) -> Trace:
@@ -131,7 +133,13 @@ def _hide_most(
         if is_same:
             accepted.update(group)
             hidden = candidate
-    return hidden, sorted({name for _, name in set(copies) - accepted})
+    kept = set(copies) - accepted
+    return hidden, sorted({name for value, name in kept if not _is_plain_word(value)})
+
+
+def _is_plain_word(value: str) -> bool:
+    """Return whether it is a word such as ``Always`` whose key suggests no credential."""
+    return value in HIDDEN_IN_TRACES and value not in HIDDEN_IN_MESSAGES
 
 
 def _play(

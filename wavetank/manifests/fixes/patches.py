@@ -316,7 +316,7 @@ def _format_object(changed: ChangedObject) -> Iterator[str]:
         objects.insert(0, changed.new)
     if place.secrets:
         objects = map_strings(objects, place.secrets.hide)
-    objects = map_passwords(objects, lambda password: REDACTED)
+    objects = map_passwords(objects, lambda password: f"{REDACTED}_1")
     if place.release:
         yield f"Make {place.template or place.file} render this:"
     else:
