@@ -131,7 +131,7 @@ def map_passwords(data: Any, replace: Replace, name: str = "", is_setting: bool 
             map_passwords(each, replace, previous, True)
             if _is_option(previous) and not _is_option(each)
             else map_passwords(each, replace, name, is_setting and name != "env")
-            for previous, each in zip([None, *data], data, strict=False)
+            for previous, each in zip(["", *data], data, strict=False)
         ]
     if not isinstance(data, str | int) or name in _FIELDS_WITHOUT_PASSWORDS:
         return data
