@@ -71,7 +71,7 @@ def test_a_margin_claims_all_pairs_only_if_they_were_played(app, request):
 
 @pytest.mark.parametrize("value", [-1, 2.5, "3"])
 def test_max_disturbances_is_a_whole_number(app, value):
-    with pytest.raises(BadInput, match="max_disturbances.*expected a whole number"):
+    with pytest.raises(BadInput, match=r"max_disturbances.*expected a whole number"):
         run_test(serving(app, 1, max_disturbances=value))
 
 
