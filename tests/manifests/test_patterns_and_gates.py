@@ -8,12 +8,13 @@ import pytest
 
 from wavetank.cli import main
 from wavetank.core.support.errors import BadInput
+from wavetank.invariants.kube.oracle.api_custom import schema_errors
 from wavetank.manifests.gated_fields import override_feature_gates
 from wavetank.manifests.read import read_manifests_text
 from wavetank.model.api.cron_syntax import cron_schedule_error
 from wavetank.model.api.feature_gates import FEATURE_GATES, disabled_gates
 from wavetank.model.api.schema.openapi import struct_fields
-from wavetank.model.api.structural.patterns import compile_pattern
+from wavetank.model.api.structural.patterns import may_match
 from wavetank.model.controllers.cron_job.schedule import parse_schedule
 
 
@@ -45,23 +46,39 @@ def read_site(pattern, host):
         (r"^\d+$|^x\z", "12", "12\n"),
         (r"^\w+$", "a_1", "é"),
         (r"^a(?i)b\Q.*\E[^\W\d]{2}$", "aB.*xy", "AB.*xy"),
+        (r"^\p{Greek}+$", "αβ", "ab"),
+        (r"^\pL{1,500}$", "é" * 500, "é" * 501),
+        (r"^(?<name>a)\\C\Q\C\E$", r"a\C\C", "a"),
     ],
-    ids=["posix", "unicode", "linear", "end", "ascii", "flags"],
+    ids=["posix", "unicode", "linear", "end", "ascii", "flags", "script", "large", "quoted"],
 )
 def test_a_pattern_has_the_meaning_that_it_has_in_go(pattern, good, bad):
     assert read_site(pattern, good).warnings == ()
     with pytest.raises(BadInput, match="host in body should match"):
         read_site(pattern, bad)
+    schema = {"type": "string", "pattern": pattern}
+    assert not list(schema_errors(good, schema))
+    assert list(schema_errors(bad, schema))
 
 
-@pytest.mark.parametrize("pattern", ["^(?!kube)", r"(a)\1", "a**", "a{1001}", "[z-a]", r"a\Z", "("])
-def test_a_definition_with_a_pattern_that_go_refuses_is_refused(pattern):
+def test_half_a_surrogate_pair_is_the_replacement_character():
+    assert may_match(r"^\x{FFFD}$", "\ud800")
+    assert not may_match("\ud800", "a")
+    assert not list(schema_errors("\ud800", {"type": "string", "pattern": r"^\x{FFFD}$"}))
+
+
+@pytest.mark.parametrize(
+    "pattern", ["^(?!kube)", r"(a)\1", "a**", "a{1001}", "[z-a]", r"a\Z", "(", r"\C"]
+)
+def test_a_definition_with_a_pattern_that_go_refuses_is_refused(pattern, capfd):
     with pytest.raises(BadInput, match="pattern: must be a valid regular expression"):
         read_site(pattern, "a")
+    assert capfd.readouterr().err == ""
 
 
-def test_a_pattern_that_is_not_understood_is_a_warning():
-    (warning,) = read_site(r"^\p{Greek}+$", "abc").warnings
+@pytest.mark.parametrize("pattern", [r"^\p{ASCII}+$", r"[\P{^Letter}]", r"\p{greek}"])
+def test_a_unicode_class_that_only_go_knows_is_a_warning(pattern):
+    (warning,) = read_site(pattern, "abc").warnings
     assert (warning.id, warning.place.path) == ("pattern-not-understood", "host")
 
 
@@ -80,7 +97,7 @@ def test_patterns_agree_with_python_where_the_two_syntaxes_agree():
         pattern = f"^{draw(3)}$"
         for _ in range(10):
             text = "".join(random.choices("aab-", k=random.randint(1, 4)))
-            assert compile_pattern(pattern).search(text) == bool(re.search(pattern, text)), pattern
+            assert may_match(pattern, text) == bool(re.search(pattern, text)), pattern
 
 
 @pytest.mark.parametrize(

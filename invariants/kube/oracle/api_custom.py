@@ -78,6 +78,24 @@ def prune_and_default(value: Any, schema: Any) -> Any:
     return result
 
 
+def _may_match(pattern: str, text: str) -> bool:
+    """Return whether a pattern in RE2's syntax matches in the text, or RE2 cannot compile it."""
+    import re2
+
+    options = re2.Options()
+    options.log_errors = False
+    options.max_mem = 2**27  # as in Go's regexp/syntax
+    try:
+        return re2.search(_as_utf8(pattern), _as_utf8(text), options) is not None
+    except re2.error:
+        return True
+
+
+def _as_utf8(text: str) -> bytes:
+    """Encode a text. Half a surrogate pair becomes U+FFFD, as in Go's ``encoding/json``."""
+    return text.encode("utf-16", "surrogatepass").decode("utf-16", "replace").encode()
+
+
 def schema_errors(value: Any, schema: Any, path: str = "", old: Any = None) -> Iterator[str]:
     """Describe each keyword of the schema that a pruned value violates.
 
@@ -123,7 +141,7 @@ def schema_errors(value: Any, schema: Any, path: str = "", old: Any = None) -> I
         _EMBEDDED_RESOURCE_KEY: lambda _: value.get("apiVersion") and value.get("kind"),
         "maxLength": lambda bound: len(value) <= bound,
         "maxItems": lambda bound: len(value) <= bound,
-        "pattern": lambda pattern: re.search(pattern, value),
+        "pattern": lambda pattern: _may_match(pattern, value),
         "required": lambda names: value.keys() >= set(names),
         "x-kubernetes-list-type": lambda name: (
             name == "atomic"

@@ -18,6 +18,7 @@ from typing import Any
 
 from attrs import frozen
 
+from wavetank.model.api import go_regexp
 from wavetank.model.api.quantity import parse_quantity
 from wavetank.model.api.structural.cel_validation import (
     CelErrorMessage,
@@ -26,12 +27,13 @@ from wavetank.model.api.structural.cel_validation import (
     FormattedString,
 )
 from wavetank.model.api.structural.formats import matches_format
-from wavetank.model.api.structural.patterns import may_match
 from wavetank.model.json_data import map_children
 
 _STRING_LITERALS = re.compile(r"""r?("(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*')""")
 _FUNCTION_CALLS = re.compile(r"([A-Za-z_][A-Za-z_0-9]*)\s*\(")
-_LITERAL_OR_SIZE_CALL = re.compile(rf"({_STRING_LITERALS.pattern})|\bsize(?=\s*\()")
+_LITERAL_OR_REPLACED_CALL = re.compile(rf"({_STRING_LITERALS.pattern})|\b(?:size|matches)(?=\s*\()")
+r"""The package's ``size`` counts a string's bytes, and its ``matches`` lets ``\w`` match beyond
+ASCII. A built-in function cannot be redefined, so their calls are renamed."""
 _BUILT_IN_FUNCTIONS = frozenset(
     """
     all bool bytes contains double duration dyn endsWith exists exists_one filter getDate
@@ -60,15 +62,8 @@ def _is_sorted(items: list[Any]) -> bool:
     return all(items[index] <= items[index + 1] for index in range(len(items) - 1))
 
 
-def _regex_find(text: str, pattern: str) -> str:
-    found = re.search(pattern, text) if may_match(pattern, text) else None  # re fails slowly
-    return "" if found is None else found.group()
-
-
 def _regex_find_all(text: str, pattern: str, limit: int = -1) -> list[str]:
-    found = (
-        [each.group() for each in re.finditer(pattern, text)] if may_match(pattern, text) else []
-    )
+    found = go_regexp.find_all(pattern, text)
     return found if limit < 0 else found[:limit]
 
 
@@ -135,6 +130,7 @@ def _to_cel_value(value: Any) -> Any:
 
 _KUBERNETES_FUNCTIONS: Mapping[str, Callable[..., Any]] = {
     "_size": len,
+    "_matches": lambda text, pattern: go_regexp.search(pattern, text) is not None,
     "quantity": _parse_quantity_nanos,
     "isQuantity": _is_quantity,
     "isLessThan": lambda left, right: int(left) < int(right),
@@ -142,7 +138,7 @@ _KUBERNETES_FUNCTIONS: Mapping[str, Callable[..., Any]] = {
     "compareTo": lambda left, right: (int(left) > int(right)) - (int(left) < int(right)),
     "isIP": lambda text: matches_format(text, "ipv4") or matches_format(text, "ipv6"),
     "isCIDR": lambda text: matches_format(text, "cidr"),
-    "find": _regex_find,
+    "find": lambda text, pattern: go_regexp.search(pattern, text) or "",
     "findAll": _regex_find_all,
     "indexOf": _index_of,
     "isSorted": _is_sorted,
@@ -169,9 +165,11 @@ def _compile_rule(rule: str) -> Any:
     known = {name.rpartition(".")[2] for name in _extension_functions()} | _BUILT_IN_FUNCTIONS
     if not set(_FUNCTION_CALLS.findall(_STRING_LITERALS.sub("''", rule))) <= known:
         return None
+    if go_regexp.unknown_unicode_class(rule.replace("\\\\", "\\")):  # literals double a backslash
+        return None
+    renamed = _LITERAL_OR_REPLACED_CALL.sub(lambda found: found[1] or f"_{found[0]}", rule)
     try:
-        # The package's size() counts a string's bytes, not its characters, and cannot be replaced.
-        return cel.compile(_LITERAL_OR_SIZE_CALL.sub(lambda found: found[1] or "_size", rule))
+        return cel.compile(renamed)
     except ValueError:
         return None
 

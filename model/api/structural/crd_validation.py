@@ -14,15 +14,14 @@ from typing import Any
 from wavetank.model.api.causes import FORBIDDEN, INVALID, REQUIRED, Cause, Causes
 from wavetank.model.api.codec import same_json
 from wavetank.model.api.custom_resources import CustomResourceDefinition
+from wavetank.model.api.go_regexp import InvalidPattern, pattern_problem
 from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.label_validation import validate_one_of
 from wavetank.model.api.structural.name_validation import validate_crd_names
-from wavetank.model.api.structural.patterns import pattern_syntax_error
 from wavetank.model.api.structural.prune_and_default import (
     apply_schema_defaults,
     prune_unknown_fields,
 )
-from wavetank.model.api.structural.re2_syntax import InvalidPattern
 from wavetank.model.api.structural.schema import (
     X_INT_OR_STRING,
     X_PRESERVE_UNKNOWN_FIELDS,
@@ -134,7 +133,7 @@ def _validate_pattern(node: SchemaNode, path: str) -> Causes:
     pattern = node.get("pattern")
     if pattern is not None and not isinstance(pattern, str):
         yield Cause(f"{path}.pattern", INVALID, "must be a string")
-    elif pattern and isinstance(problem := pattern_syntax_error(pattern), InvalidPattern):
+    elif pattern and isinstance(problem := pattern_problem(pattern), InvalidPattern):
         message = f"must be a valid regular expression in RE2's syntax, but isn't: {problem}"
         yield Cause(f"{path}.pattern", INVALID, message)
 

@@ -9,7 +9,6 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Iterator, Sequence
-from contextlib import suppress
 from itertools import count
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -20,6 +19,7 @@ from wavetank.manifests.fixes.edits import Edit, split_path, value_at_path, with
 from wavetank.manifests.fixes.sources import Sources, changed_text, parse_all
 from wavetank.manifests.fixes.yaml_text import with_last_document
 from wavetank.manifests.located_yaml import LocatedValue, SourceLocation
+from wavetank.model.api.go_regexp import matches_whole
 from wavetank.model.json_data import map_children
 
 _PATCH_FIELDS = ("patchesStrategicMerge", "patches", "patchesJson6902")
@@ -179,11 +179,9 @@ def _contributions(sources: Sources, place: SourceLocation) -> Iterator[_Contrib
         return isinstance(name, str) and first in name and name in last
 
     def is_target(target: Any) -> bool:
-        with suppress(re.error):
-            pattern = str(target.get("name") or ".*")
-            has_name = is_named(pattern) or any(re.fullmatch(pattern, e) for e in (first, last))
-            return has_name and re.fullmatch(str(target.get("kind") or ".*"), kind) is not None
-        return False
+        pattern = str(target.get("name") or ".*")
+        has_name = is_named(pattern) or any(matches_whole(pattern, e) for e in (first, last))
+        return has_name and matches_whole(str(target.get("kind") or ".*"), kind)
 
     # Earlier edits may have moved the document to another line.
     original = parse_all(Sources(sources.rendering).text(base))

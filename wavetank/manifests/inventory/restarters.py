@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterable
-from contextlib import suppress
 from typing import Any
+
+from wavetank.model.api.go_regexp import matches_whole
 
 _RELOADER = "reloader.stakater.com"
 _WAVE_SWITCH = "wave.pusher.com/update-on-config-change"
@@ -28,8 +28,7 @@ def restarter_of(kind: str, name: str, source: Any, readers: Iterable[Any]) -> s
             for prefix in (typed, exclusion)
         )
         is_asked = "true" in map(annotations.get, switches)
-        with suppress(re.error):
-            is_asked |= any(re.fullmatch(pattern, name) for pattern in patterns)
+        is_asked |= any(matches_whole(pattern, name) for pattern in patterns if pattern)
         if is_asked and name not in excluded and marks.get(f"{_RELOADER}/ignore") != "true":
             return "Reloader"
         if each.kind != "Pod" and annotations.get(_WAVE_SWITCH) == "true":
