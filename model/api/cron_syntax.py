@@ -9,6 +9,8 @@ from __future__ import annotations
 
 import re
 
+from wavetank.model.api.durations import parse_duration
+
 _MONTHS = ["jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec"]
 _WEEKDAYS = ["sun", "mon", "tue", "wed", "thu", "fri", "sat"]
 
@@ -22,18 +24,12 @@ CRON_FIELDS: tuple[tuple[str, int, int, dict[str, int]], ...] = (
 """The cron fields as (name, minimum, maximum, numbers by symbolic name)."""
 
 CRON_DESCRIPTORS = ("@yearly", "@annually", "@monthly", "@weekly", "@daily", "@midnight", "@hourly")
-_EVERY_DESCRIPTOR_RE = re.compile(
-    r"@every [-+]?(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)([nuµμm]?s|m|h))+)\Z"
-)
 _NUMBER_RE = re.compile(r"\+?0*([0-9]{1,18})\Z")
 
 
 def cron_schedule_error(text: str) -> str | None:
     """Check a CronJob schedule, such as ``*/5 * * * *``, ``@daily`` or ``@every 1h30m``."""
-    if text in CRON_DESCRIPTORS or (
-        # A number of 20 digits or more overflows a Go duration.
-        _EVERY_DESCRIPTOR_RE.match(text) and not re.search(r"(?<![.\d])[1-9]\d{19}", text)
-    ):
+    if text in CRON_DESCRIPTORS or every_nanoseconds(text) is not None:
         return None
     parts = text.split()
     if len(parts) != len(CRON_FIELDS) or text.startswith("@"):
@@ -44,6 +40,12 @@ def cron_schedule_error(text: str) -> str | None:
         ):
             return f"expected {name} from {minimum} to {maximum}, found {part[:60]!r}"
     return None
+
+
+def every_nanoseconds(text: str) -> int | None:
+    """Return the interval of a schedule such as ``@every 1h30m``, or None for any other text."""
+    descriptor, _, interval = text.partition(" ")
+    return parse_duration(interval) if descriptor == "@every" else None
 
 
 def _is_valid_range(text: str, minimum: int, maximum: int, names: dict[str, int]) -> bool:

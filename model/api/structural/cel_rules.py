@@ -19,6 +19,7 @@ from typing import Any
 from attrs import frozen
 
 from wavetank.model.api import go_regexp
+from wavetank.model.api.durations import parse_schema_duration
 from wavetank.model.api.quantity import parse_quantity
 from wavetank.model.api.structural.cel_validation import (
     CelErrorMessage,
@@ -92,19 +93,6 @@ def _is_quantity(text: str) -> bool:
     return True
 
 
-_SECONDS_PER_UNIT = {
-    "ns": 1e-9,
-    "us": 1e-6,
-    "µs": 1e-6,
-    "ms": 1e-3,
-    "s": 1,
-    "m": 60,
-    "h": 3600,
-    "d": 86400,
-    "w": 604800,
-}
-
-
 def _to_cel_value(value: Any) -> Any:
     """Convert a value for the CEL package. Raises ``ValueError`` if a string violates its
     format.
@@ -119,9 +107,10 @@ def _to_cel_value(value: Any) -> Any:
         case FormattedString(text, "byte"):
             return b64decode(text)
         case FormattedString(text, "duration"):
-            parts = re.findall(rf"([\d.]+)\s*({'|'.join(_SECONDS_PER_UNIT)})", text)
-            seconds = sum(float(count) * _SECONDS_PER_UNIT[unit] for count, unit in parts)
-            return timedelta(seconds=-seconds if text.startswith("-") else seconds)
+            nanoseconds = parse_schema_duration(text)
+            if nanoseconds is None:
+                raise ValueError(f"invalid duration {text!r}")
+            return timedelta(microseconds=nanoseconds / 1000)
         case FormattedString(text):
             time = datetime.fromisoformat(text)
             return time.replace(tzinfo=time.tzinfo or UTC)

@@ -6,6 +6,7 @@ import re
 from collections.abc import Callable, Mapping
 from ipaddress import ip_address
 
+from wavetank.model.api.durations import parse_schema_duration
 from wavetank.model.api.name_formats import parse_cidr
 from wavetank.model.api.times import parse_time
 
@@ -36,7 +37,7 @@ _FORMAT_MATCHERS: Mapping[str, Callable[[str], bool]] = {
     "date": _is_date,
     "date-time": lambda text: parse_time(text) is not None,
     "datetime": lambda text: parse_time(text) is not None,
-    "duration": _regex_matcher(r"0|[+-]?((\d+(\.\d*)?|\.\d+)\s*(ns|us|µs|ms|s|m|h|d|w)\s*)+"),
+    "duration": lambda text: parse_schema_duration(text) is not None,
     "email": _regex_matcher(r"[^@\s]+@[^@\s]+"),
     "hostname": lambda text: all(map(_is_label, text.removesuffix(".").split("."))),
     "ipv4": lambda text: _is_ip_address(text, 4),

@@ -13,7 +13,8 @@ from collections.abc import Iterator
 from functools import cache
 from itertools import islice, pairwise
 
-from wavetank.model.api.cron_syntax import CRON_FIELDS
+from wavetank.model.api.cron_syntax import CRON_FIELDS, every_nanoseconds
+from wavetank.model.api.durations import SECOND
 from wavetank.model.api.times import format_time
 from wavetank.model.controllers.cron_job.time_zones import SECONDS_PER_DAY, TimeZone, weekday
 from wavetank.model.values import frozen
@@ -30,18 +31,6 @@ SCHEDULE_MACROS = {
 
 _WILDCARD_RE = re.compile(r"[*?][^/]*(/\+?0*1)?")
 """A field that matches every value: ``*`` or ``?``, with no step or a step of 1."""
-
-_DURATION_UNITS = {
-    "ns": 1e-9,
-    "us": 1e-6,
-    "µs": 1e-6,
-    "μs": 1e-6,
-    "ms": 1e-3,
-    "s": 1,
-    "m": 60,
-    "h": 3600,
-}
-_DURATION_PART_RE = re.compile(r"(\d+(?:\.\d*)?|\.\d+)([nuµμm]?s|m|h)")
 
 MAX_SEARCH_SECONDS = 5 * 366 * SECONDS_PER_DAY
 """Search horizon, in seconds. A schedule with no match by then (31 February) never fires."""
@@ -123,11 +112,8 @@ def _next_boundary_time(time: int, local: int, unit: int, zone: TimeZone) -> int
 @cache
 def parse_schedule(text: str) -> Schedule:
     """Parse a schedule that ``api/cron_syntax.py`` has already validated."""
-    if text.startswith("@every"):
-        parts = [] if "-" in text else _DURATION_PART_RE.findall(text)
-        return Schedule(
-            every=max(1, int(sum(float(n) * _DURATION_UNITS[unit] for n, unit in parts)))
-        )
+    if (interval := every_nanoseconds(text)) is not None:
+        return Schedule(every=max(1, interval // SECOND))
     fields = SCHEDULE_MACROS.get(text, text).split()
     minutes, hours, days, months, weekdays = (
         _expand_cron_field(field, *limits[1:])

@@ -11,6 +11,7 @@ from attrs import evolve
 
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.input_warnings import report_warning
+from wavetank.model.api.durations import SECOND, parse_duration
 from wavetank.model.api.pod import Container
 from wavetank.model.client.flags import FLAG_DEFAULTS, GRACE_PERIOD_FLAG
 from wavetank.model.cluster.config import KubeConfig
@@ -31,9 +32,6 @@ _OPTIONS_BY_COMPONENT = {
     "etcd": {"election-timeout": "election_timeout"},
 }
 """By the name of a static pod: the option of ``ControlPlaneConfig`` for each of its flags."""
-
-_UNIT_SECONDS = {"ms": 0.001, "s": 1, "m": 60, "h": 3600}
-_DURATION_PART = re.compile(r"(\d+(?:\.\d+)?)(ms|s|m|h)")
 
 
 def with_dumped_timeouts(topology: ControlPlaneConfig, cluster: KubeConfig) -> ControlPlaneConfig:
@@ -80,13 +78,15 @@ def _flag_seconds(cluster: KubeConfig, component: str, flag: str, default: int) 
             yield default
             continue
         # etcd's flag is a number of milliseconds.
-        seconds = _parse_duration(f"{text}ms" if component == "etcd" else text)
-        if not seconds:
+        nanoseconds = parse_duration(f"{text}ms" if component == "etcd" else text)
+        if nanoseconds is not None and nanoseconds > 0:
+            yield math.ceil(nanoseconds / SECOND)
+        else:
             report_warning(
                 f"pod {component}-{pod.spec.node_name}: --{flag}={text:.40} is not a duration, so "
                 f"{default} s is assumed; state the value in the test"
             )
-        yield seconds or default
+            yield default
 
 
 def _flag_value(container: Container, flag: str) -> str | None:
@@ -94,11 +94,3 @@ def _flag_value(container: Container, flag: str) -> str | None:
     words = (*(container.rest.get("command") or ()), *(container.rest.get("args") or ()))
     values = re.findall(rf"(?<!\S)--{flag}[=\s]+[\"']?([^\s\"']+)", " ".join(map(str, words)))
     return values[-1] if values else None
-
-
-def _parse_duration(text: str) -> int:
-    """Return the seconds in a duration of Go, such as ``1m30s``, rounded up; 0 if it is invalid."""
-    if _DURATION_PART.sub("", text):
-        return 0
-    parts = _DURATION_PART.findall(text)
-    return math.ceil(sum(float(number) * _UNIT_SECONDS[unit] for number, unit in parts))

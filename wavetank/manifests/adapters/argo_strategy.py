@@ -6,10 +6,10 @@ Field references in the arguments of an analysis are not resolved.
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
 
 from wavetank.manifests.resource import Problem, Resource
+from wavetank.model.api.durations import parse_duration
 
 INVALID_SPEC_ID = "argo-rollout-invalid"
 CANARY, BLUE_GREEN = "spec.strategy.canary", "spec.strategy.blueGreen"
@@ -34,8 +34,11 @@ _ROUTERS_BY_FEATURE = {
 }
 """The built-in routers that support each feature. A plugin may support any."""
 
-_DURATION = re.compile(r"\+?(\d+|((\d+\.?\d*|\.\d+)(ns|us|µs|ms|s|m|h))+)")
-"""Seconds, or a duration that Go parses and that is not negative."""
+
+def _is_pause_duration(text: str) -> bool:
+    """Return whether the text is seconds, or a duration of Go that is not negative."""
+    nanoseconds = parse_duration(f"{text}s" if text.removeprefix("+").isdecimal() else text)
+    return nanoseconds is not None and nanoseconds >= 0
 
 
 def invalid_spec_problem(path: str, why: str, fix: str) -> Problem:
@@ -197,7 +200,7 @@ def _check_canary_step(resource: Resource, step: str) -> Iterator[Problem]:
             f"{step}.setWeight", f"has setWeight {weight}", f"use 0 to {max_weight}"
         )
     duration = resource.get(f"{step}.pause.duration")
-    if duration is not None and not _DURATION.fullmatch(str(duration)):
+    if duration is not None and not _is_pause_duration(str(duration)):
         why = f"pauses for {duration!r}, which is not a duration"
         yield invalid_spec_problem(
             f"{step}.pause.duration", why, "use the units s, m and h, such as 24h"
