@@ -1,8 +1,9 @@
 r"""Go's ``regexp``, for the patterns that users write, by way of the library RE2.
 
 Python's ``re`` has another syntax, and backtracks exponentially on everyday patterns such as
-``^([a-z0-9]+-?)+$``. RE2 differs from Go in two ways: it accepts ``\C``, and it lacks some names of
-Unicode classes, such as ``\p{ASCII}`` and ``\p{Letter}``.
+``^([a-z0-9]+-?)+$``. Unlike Go, RE2 accepts ``\C``, and lacks some names of Unicode classes, such
+as ``\p{ASCII}`` and ``\p{Letter}``. Two differences remain: a group's name may be outside ASCII,
+and ``\B`` also matches between the bytes of one character.
 """
 
 from __future__ import annotations

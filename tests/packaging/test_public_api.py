@@ -5,6 +5,7 @@ import runpy
 import subprocess
 import sys
 from importlib import import_module
+from pathlib import Path
 
 import pytest
 
@@ -28,15 +29,30 @@ def run_python(code):
     return done.stdout
 
 
-def test_run_time_names_are_those_that_type_checkers_see():
-    tree = ast.parse((ROOT / "wavetank" / "__init__.py").read_text())
-    block = next(node for node in tree.body if isinstance(node, ast.If))
-    imports = [(node.module, alias) for node in block.body for alias in node.names]
-    assert sorted(alias.asname for _, alias in imports) == wavetank.__all__
-    assert set(wavetank.__all__) <= set(dir(wavetank))
+@pytest.mark.parametrize("name", ["wavetank", "wavetank.stateful"])
+def test_run_time_names_are_those_that_type_checkers_see(name):
+    package = import_module(name)
+    stub = ast.parse(Path(package.__file__).with_suffix(".pyi").read_text())
+    statements = [node for node in stub.body if isinstance(node, ast.ImportFrom)]
+    imports = [(node.module, alias) for node in statements for alias in node.names]
+    assert sorted(alias.asname for _, alias in imports) == package.__all__
+    assert set(package.__all__) <= set(dir(package))
     for module, alias in imports:
-        value = vars(import_module(module))[alias.name]
-        assert getattr(wavetank, alias.name) is value
+        value = vars(import_module(f"{name}.{module}"))[alias.name]
+        assert getattr(package, alias.name) is value
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "imported", ["wavetank import Pod", "wavetank.stateful import KubeMachine"]
+)
+def test_pyyaml_writes_a_condition_status_after_a_public_import(imported):
+    printed = run_python(
+        f"import yaml; from {imported}\n"
+        "from wavetank.model.api.condition_status import ConditionStatus\n"
+        "print(yaml.safe_dump([ConditionStatus('True')]))"
+    )
+    assert printed.strip() == "- 'True'"
 
 
 def test_every_kind_is_exported():
