@@ -23,6 +23,7 @@ from wavetank.checks.linters import linter_checks_for
 from wavetank.checks.locations import object_index
 from wavetank.checks.result import CheckResult
 from wavetank.checks.scope import describe_unmodelled_input, encode_scope, format_scope
+from wavetank.core.support.input_files import searchable_text
 from wavetank.core.support.platforms import relative_path
 from wavetank.core.support.safe_text import escape_output
 from wavetank.core.support.secret_texts import format_json, hide_in_message
@@ -248,7 +249,7 @@ def _line_lengths(named: Sequence[str], file: str) -> list[int]:
         # Standard input names its templates, and an unread file may be a link.
         folder = os.path.realpath("." if "-" in named else Path(file).parent)
         if real and Confinement(named).allows(folder, real):
-            return [len(line) for line in Path(file).read_text("utf-8", "replace").split("\n")]
+            return [len(line) for line in searchable_text(Path(file).read_bytes()).split("\n")]
     return []
 
 

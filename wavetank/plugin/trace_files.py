@@ -30,13 +30,13 @@ def is_trace_file(path: Path) -> bool:
     counts if it begins like a trace or is named like one.
     """
     from wavetank.core.support.errors import BadInput
-    from wavetank.core.support.input_files import read_bytes
+    from wavetank.core.support.input_files import read_bytes, searchable_text
 
     try:
         content = read_bytes(path)
     except BadInput:
         return _has_trace_name(path)
-    text = content.decode(json.detect_encoding(content), errors="replace")
+    text = searchable_text(content)
     if not _TRACE_MARKER_PATTERN.search(text) and not _has_trace_name(path):
         return False
     try:

@@ -13,7 +13,7 @@ Printed = pytest.CaptureFixture[str]
 
 TRACES = {
     "01_empty": (2, "line 1: not JSON"),
-    "02_binary": (2, "not a text file"),
+    "02_binary": (2, "text; save it as UTF-8"),
     "04_not_object": (2, "not a trace: expected an object"),
     "05_null": (2, "not a trace: expected an object"),
     "07_deep_closed": (2, "nested too deeply"),
@@ -123,7 +123,7 @@ def test_script_agrees_differs_or_is_rejected(name: str, capsys: Printed) -> Non
 
 STATE_TRACES = {
     "01_empty": (2, "no state trace events"),
-    "02_binary": (2, "cannot be read as text"),
+    "02_binary": (2, "text; save it as UTF-8"),
     "04_deep": (2, ":1: nested too deeply"),
     "05_deep_event": (2, ":1: nested too deeply"),
     "07_missing_fields": (2, ":1: event has no field 'state'"),

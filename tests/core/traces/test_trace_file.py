@@ -152,7 +152,7 @@ def test_a_file_cut_off_anywhere_is_bad_input(cut: int) -> None:
 def test_binary_and_missing_files_are_bad_input(tmp_path: Path) -> None:
     binary = tmp_path / "x.json"
     binary.write_bytes(b"\xff\xfe\x00")
-    with pytest.raises(BadInput, match="not a text file"):
+    with pytest.raises(BadInput, match=r"x\.json: line 1: not UTF-16-LE text"):
         read_trace(binary)
     with pytest.raises(BadInput, match="cannot be read"):
         read_trace(tmp_path / "absent.json")

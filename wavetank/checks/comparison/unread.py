@@ -17,6 +17,7 @@ from attrs import evolve
 
 from wavetank.checks.comparison.pairing import EnvironmentPair
 from wavetank.checks.comparison.revision import BaseRevision
+from wavetank.core.support.input_files import searchable_text
 from wavetank.invariants.statements import facts_of
 from wavetank.manifests.documents import Document
 from wavetank.manifests.file_tree import IGNORED_DIRECTORIES, MANIFEST_SUFFIXES, FileTree
@@ -175,7 +176,7 @@ def damaged_files(
         path = os.path.realpath(name)
         if path not in revision.files:
             continue
-        text = re.sub("#.*", "", Path(path).read_text("utf-8-sig", "replace"))
+        text = re.sub("#.*", "", searchable_text(Path(path).read_bytes()))
         keys = set(re.findall(r"(?m)^(\w+):", text))
         if {"apiVersion", "kind"} <= keys or not re.search(r"\w", text):
             continue  # it configures a tool, or is commented out

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import codecs
+import json
 import os
 from pathlib import Path
 from typing import IO
@@ -17,13 +17,6 @@ MAX_FILE_BYTES = 128 * MEBIBYTE
 
 MAX_DUMP_BYTES = 2048 * MEBIBYTE
 """Maximum size of a cluster dump. One of 150,000 pods has about 1.5 GiB as JSON."""
-
-_BYTE_ORDER_MARKS = (
-    (codecs.BOM_UTF32_LE, "utf-32"),  # before UTF-16, whose mark is its prefix
-    (codecs.BOM_UTF32_BE, "utf-32"),
-    (codecs.BOM_UTF16_LE, "utf-16"),
-    (codecs.BOM_UTF16_BE, "utf-16"),
-)
 
 
 def read_text(path: Path, limit: int = MAX_FILE_BYTES, *, lenient: bool = False) -> str:
@@ -56,23 +49,30 @@ def too_large_error(name: str, limit: int) -> BadInput:
 
 
 def decode_text(content: bytes, name: str, *, lenient: bool = False) -> str:
-    """Decode UTF-8, or UTF-16 or UTF-32 with a byte order mark. Every line ends in a line feed.
+    """Decode UTF-8, UTF-16 or UTF-32. Every line ends in a line feed.
 
-    Invalid bytes raise ``BadInput``. With ``lenient`` they become U+FFFD, as in kubectl, and cause
-    a warning.
+    Invalid bytes raise ``BadInput`` with their line. ``lenient`` reads as kubectl does: they become
+    U+FFFD and cause a warning, but all except UTF-8 needs a byte order mark.
     """
-    encoding = next((e for mark, e in _BYTE_ORDER_MARKS if content.startswith(mark)), "utf-8")
-    if encoding == "utf-8" and b"\0" in content[:4]:
+    encoding = json.detect_encoding(content)
+    if lenient and encoding.endswith(("-le", "-be")):
         raise BadInput(f"{name}: not UTF-8 text, and it has no byte order mark; save it as UTF-8")
     try:
         text = content.decode(encoding)
     except UnicodeDecodeError as error:
-        line = content[: error.start].decode(encoding, "replace").count("\n") + 1
-        problem = f"{name}: line {line}: not {encoding.upper()} text; save it as UTF-8"
+        line = _with_line_feeds(error.object[: error.start].decode(error.encoding)).count("\n") + 1
+        problem = f"{name}: line {line}: not {error.encoding.upper()} text; save it as UTF-8"
         if not lenient or b"\0" in content:
             raise BadInput(problem) from None
         report_warning(f"{problem}. kubectl replaces such characters by U+FFFD")
         text = content.decode(encoding, "replace")
-    if "\r" in text:
-        text = text.replace("\r\n", "\n").replace("\r", "\n")
-    return text.removeprefix("\ufeff")
+    return _with_line_feeds(text)
+
+
+def searchable_text(content: bytes) -> str:
+    """Decode a file that is only searched, and so need not be valid. Lines end in a line feed."""
+    return _with_line_feeds(content.decode(json.detect_encoding(content), "replace"))
+
+
+def _with_line_feeds(text: str) -> str:
+    return text.replace("\r\n", "\n").replace("\r", "\n") if "\r" in text else text

@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from functools import cached_property
 from pathlib import Path
 
+from wavetank.core.support.input_files import searchable_text
 from wavetank.core.support.platforms import relative_path
 from wavetank.manifests.approximations import generated_secret_names
 from wavetank.manifests.confinement import Confinement, git_root
@@ -34,7 +35,7 @@ class UncheckedFiles:
 
             for path, _ in tree.walk(root, is_unchecked):
                 if path.endswith(MANIFEST_SUFFIXES) and is_unchecked(path):
-                    texts[relative_path(path)] = tree.read_or_empty(path).decode(errors="replace")
+                    texts[relative_path(path)] = searchable_text(tree.read_or_empty(path))
         return texts
 
     def supplier(self, kind: str, name: str) -> str:

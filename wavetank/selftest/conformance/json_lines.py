@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from wavetank.core.support.errors import BadInput, errors_at
+from wavetank.core.support.input_files import decode_text
 
 RECORDING_SUFFIXES = (".jsonl", ".jsonl.gz")
 """File name endings of recordings."""
@@ -36,12 +37,12 @@ def read_json_lines(path: Path, a_line: str) -> Iterator[tuple[int, Any]]:
     """
     try:
         data = path.read_bytes()
-        text = (gzip.decompress(data) if data[:2] == b"\x1f\x8b" else data).decode("utf-8-sig")
+        content = gzip.decompress(data) if data[:2] == b"\x1f\x8b" else data
     except OSError as error:
         raise BadInput(f"{path}: {error.strerror or error}") from None
-    except (EOFError, UnicodeDecodeError, zlib.error):
+    except (EOFError, zlib.error):
         raise BadInput(f"{path}: expected JSON Lines in UTF-8, plain or gzipped") from None
-    lines = text.splitlines()
+    lines = decode_text(content, str(path)).split("\n")
     if not any(map(str.strip, lines)):
         raise BadInput(f"{path}: the file is empty; expected {a_line} per line")
     for number, line in enumerate(lines, 1):

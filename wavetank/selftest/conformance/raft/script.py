@@ -15,6 +15,7 @@ from pathlib import Path
 from attrs import frozen
 
 from wavetank.core.support.errors import BadInput, errors_at
+from wavetank.core.support.input_files import read_text
 from wavetank.model.semantic_types import MemberId
 from wavetank.selftest.conformance.raft.directive import Argument, parse_directive
 from wavetank.selftest.conformance.raft.go_text import ParseError, parse_int
@@ -63,9 +64,7 @@ class ScriptBlock:
 
 def read_script(path: Path) -> tuple[ScriptBlock, ...]:
     """Return the blocks of a script, in order. Raises :class:`BadInput` if it is malformed."""
-    with errors_at(f"{path}: cannot be read", OSError, UnicodeDecodeError):
-        text = path.read_bytes().decode("utf-8-sig")
-    lines = deque(line.removesuffix("\r") for line in text.removesuffix("\n").split("\n"))
+    lines = deque(read_text(path).removesuffix("\n").split("\n"))
     return tuple(_take_blocks(lines, str(path)))
 
 

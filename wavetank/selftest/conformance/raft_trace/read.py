@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from wavetank.core.support.errors import BadInput, errors_at
+from wavetank.core.support.input_files import read_text
 from wavetank.model.api.causes import describe_json_value
 from wavetank.model.semantic_types import Index, MemberId, Term
 from wavetank.selftest.conformance.json_fields import JsonField
@@ -38,8 +39,7 @@ def read_trace(path: str, passed_over: Counter[str] | None = None) -> tuple[Trac
     If ``passed_over`` is given, events with names unknown to etcd's tracer are counted in it
     instead of being rejected.
     """
-    with errors_at(f"{path}: cannot be read as text", OSError, UnicodeDecodeError):
-        lines = Path(path).read_text(encoding="utf-8-sig").split("\n")
+    lines = read_text(Path(path)).split("\n")
     return parse_trace(lines, path, passed_over)
 
 
