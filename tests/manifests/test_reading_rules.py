@@ -186,12 +186,19 @@ def test_a_damaged_manifest_is_read_or_refused_in_one_line(seed):
     [
         ("a:\n\tb: 1", "not tabs"),
         ("```yaml\na: 1", "code fence"),
+        ("a:\xa01\nb: 2", "non-breaking space"),
         ('{"a": "\\ud83d\\ude80",\n}', "nor is it JSON: line"),
     ],
 )
 def test_a_syntax_error_names_its_likely_cause(text, hint):
     with pytest.raises(BadInput, match=hint):
         parsed(text)
+
+
+def test_a_manifest_that_non_breaking_spaces_turn_into_a_string_says_so(tmp_path):
+    (tmp_path / "a.yaml").write_text("apiVersion:\xa0v1\nkind:\xa0Pod\n", encoding="utf-8")
+    with pytest.raises(BadInput, match=r"line 1: expected an object.*non-breaking space"):
+        read_manifests([str(tmp_path / "a.yaml")])
 
 
 def test_cluster_info_dump_may_end_with_kubectls_last_line(tmp_path):

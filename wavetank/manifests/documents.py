@@ -16,6 +16,7 @@ from wavetank.manifests.located_yaml import (
     LocatedValue,
     SourceLocation,
     WarningCallback,
+    non_breaking_space_hint,
     parse_documents,
 )
 from wavetank.model.api.kind_table import KINDS
@@ -182,7 +183,8 @@ def _expand_lists(
             if path
             else "expected an object with apiVersion, kind and metadata"
         )
-        raise evolve(place, path=path, line=document.line).error(message)
+        hint = non_breaking_space_hint(value)
+        raise evolve(place, path=path, line=document.line).error(message + hint)
     kind, items = document.get("kind"), value.get("items")
     item_kind = kind.removesuffix("List")
     named = document.at("metadata.name") is not None

@@ -69,7 +69,7 @@ def test_linearizable_history_has_a_witness(
     [
         ("[1]", "line 1: expected a Jepsen log line"),
         ('{"process": 0', "line 1: invalid JSON"),
-        ('{"process": 0, "type": "invoke"}', "line 1: f: expected a string or a number"),
+        ('{"process": 0, "type": "invoke"}', "line 1: f: expected a string or a whole number"),
     ],
 )
 def test_invalid_history_is_reported(

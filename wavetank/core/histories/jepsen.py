@@ -247,7 +247,7 @@ def _from_json(event: Any, number: int) -> _HistoryEvent:
         raise ValueError(_EXPECTED_FORMAT_MESSAGE)
     for name in ("process", "type", "f"):
         if not isinstance(event.get(name), str | int):
-            raise ValueError(f"{name}: expected a string or a number")
+            raise ValueError(f"{name}: expected a string or a whole number")
     process, kind, f = (str(event[name]) for name in ("process", "type", "f"))
     key = "" if event.get("key") is None else str(event["key"])
     return _HistoryEvent(

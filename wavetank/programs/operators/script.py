@@ -22,7 +22,12 @@ from attrs import frozen
 
 from wavetank.core.support.errors import BadInput, did_you_mean, errors_at, short_repr
 from wavetank.core.support.format_versions import IMPLICIT_FORMAT_VERSION, check_format_version
-from wavetank.manifests.located_yaml import LocatedValue, parse_documents, read_text
+from wavetank.manifests.located_yaml import (
+    LocatedValue,
+    non_breaking_space_hint,
+    parse_documents,
+    read_text,
+)
 from wavetank.model.api.custom_resources import CustomResourceDefinition
 from wavetank.model.api.json_text import to_canonical_json
 from wavetank.model.api.kind_table import Kind
@@ -86,6 +91,7 @@ def _script_operations(document: LocatedValue, path: Path) -> list[LocatedValue]
     if not isinstance(document.value, list):
         raise BadInput(
             f"{path}:{document.line}: expected a list of operations: {_EXPECTED_FORMS_TEXT}"
+            f"{non_breaking_space_hint(document.value)}"
         )
     return document.value
 
