@@ -34,6 +34,7 @@ def configured(*pods, trace_format=11, **options):
         (static_pod("kube-scheduler", "--leader-elect-retry-period", "4s"), "retry_period", 4),
         (static_pod(MANAGER, "exec x --leader-elect-renew-deadline='12s'"), "renew_deadline", 12),
         (static_pod("kube-apiserver", "--request-timeout=1m30s"), "request_timeout", 90),
+        (static_pod("kube-apiserver", "--request-timeout=.5h"), "request_timeout", 1800),
         (static_pod("etcd", "--election-timeout=2500"), "election_timeout", 3),
         (static_pod("kube-vip", "--leader-elect-lease-duration=60s"), "lease_duration", 15),
     ],
