@@ -194,7 +194,7 @@ def test_a_declared_behaviour_wins(app):
         ({"durations": {"web": {"endpoints": 5}}}, "apply to the cluster"),
         ({"durations": 30}, "expected a dict"),
         ({"vary": ["duration"]}, "did you mean 'durations'"),
-        ({"vary": False}, r"or \(\) for neither"),
+        ({"vary": False}, "vary: expected a list"),
     ],
 )
 def test_a_wrong_option_is_refused(app, options, message):
