@@ -58,7 +58,7 @@ class HarmFinder:
         machine = new_machine_of_class(self._machine, start)
         machine._wavetank.begin_script()
         for name in sorted(self._definitions.initializers):
-            call_without_hypothesis(machine, RuleInvocation(name, {}), {}, {})
+            call_without_hypothesis(machine, RuleInvocation(name, {}), {})
         script = Script("", "", events=events, restart_after=self._options.restart_after)
         run = ScriptedRun(machine, script)
         run.log = list(start.words())

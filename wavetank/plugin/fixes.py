@@ -20,9 +20,10 @@ from wavetank.engine.fixes.search import FIX_TITLE, not_tried
 from wavetank.engine.fixes.trials import Refutation
 from wavetank.plugin.simulations import SimulationFactory, factory_of
 from wavetank.stateful import ClusterMachine, ModelMachine
-from wavetank.stateful.execution.scripts import copy_containers, is_test_failure
+from wavetank.stateful.execution.scripts import is_test_failure
 from wavetank.stateful.options.reading import reading_as
 from wavetank.stateful.phases.fixes import find_fix
+from wavetank.stateful.support.snapshots import copy_containers
 
 _FIXTURE = "tank_simulation"
 

@@ -8,7 +8,6 @@ Calls are compared by their line and by the name of their place.
 
 from __future__ import annotations
 
-import pickle
 from collections.abc import Hashable
 from typing import TYPE_CHECKING, Any
 
@@ -81,5 +80,4 @@ class DeterminismCheck:
 def _entry_key(entry: Action | RuleInvocation) -> Hashable:
     if not isinstance(entry, RuleInvocation):
         return entry
-    values = [list(each) if isinstance(each, list) else each for each in entry.arguments.values()]
-    return entry.rule, pickle.dumps(values)
+    return entry.rule, repr(entry.arguments)

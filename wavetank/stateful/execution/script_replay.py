@@ -5,7 +5,7 @@ Shrinking, saved traces, timelines and the ``tank_simulation`` fixture call rule
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import AbstractContextManager
 from contextvars import ContextVar
 from typing import TYPE_CHECKING, Any, TypeVar
@@ -13,7 +13,6 @@ from typing import TYPE_CHECKING, Any, TypeVar
 from attrs import evolve
 from hypothesis import strategies as st
 from hypothesis.errors import UnsatisfiedAssumption
-from hypothesis.stateful import Bundle
 
 from wavetank.core.support.context_variables import setting
 from wavetank.core.support.errors import errors_at
@@ -23,25 +22,23 @@ from wavetank.search.reduction.reads import OutsideSlice
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.execution.recovery import end_run
 from wavetank.stateful.execution.rule_places import PlaceList
+from wavetank.stateful.execution.run_arguments import Argument
 from wavetank.stateful.execution.run_failures import failure_from
 from wavetank.stateful.execution.scripts import (
-    BundlePosition,
+    CallNotEnabled,
     InvalidScript,
     MachineFailure,
     MachineScript,
     RuleInvocation,
     RuleLog,
     is_test_failure,
-    present_choice,
 )
 from wavetank.stateful.options.definitions import MachineKind, definitions_of
 from wavetank.stateful.options.machine_options import MachineOptions, read_machine_options
 from wavetank.stateful.support.overhead import reset_hypothesis_targets
 from wavetank.stateful.support.pass_warnings import holds
 from wavetank.stateful.support.strategy_values import (
-    bundle_choices,
-    choose_example,
-    sampled_from_values,
+    example_records,
 )
 
 if TYPE_CHECKING:
@@ -134,7 +131,7 @@ def log_of_last_call(machine: ModelMachine[Any], script: MachineScript) -> RuleL
         executions.append(instance._wavetank)
 
     rerun_script(machine, evolve(script, ends=False), on_start=watch)
-    spans = (each for each in executions[0].spans if each.entry is script.entries[-1])
+    spans = (each for each in executions[0].spans if each.entry == script.entries[-1])
     return next((each.log for each in spans if each.log is not None), None)
 
 
@@ -151,13 +148,12 @@ def run_script_on_new_machine(
     """
     execution = machine._wavetank
     skipped: list[Action | RuleInvocation] = []
-    bundles: dict[str, list[Any]] = {}
     try:
         execution.begin_script()
         execution.check_invariants()
         for entry in (*_missing_initializers(machine, script), *script.entries):
             if isinstance(entry, RuleInvocation):
-                is_done = repeat_call_if_enabled(machine, entry, bundles)
+                is_done = _repeat_call_if_enabled(machine, entry)
             else:
                 is_done = execution.advance_if_enabled(entry)
             if not is_done:
@@ -196,23 +192,20 @@ def initialize_without_hypothesis(machine: ModelMachine[Any]) -> None:
     machine._wavetank.check_invariants()
     with errors_at(type(machine).__name__, InvalidScript):
         for call in _missing_initializers(machine, MachineScript(())):
-            call_without_hypothesis(machine, call, {}, {})
+            call_without_hypothesis(machine, call, {})
 
 
 def simplest_initializers(machine: ModelMachine[Any]) -> Iterator[RuleInvocation]:
     """Yield a call of each initializer with its simplest arguments, or raise ``InvalidScript``."""
-
-    def first(values: Sequence[Any]) -> Any:
-        if not values:
-            raise InvalidScript("an argument of @initialize needs a running test")
-        return values[0]
-
     own = machine._wavetank.definitions
     for name in sorted(own.initializers):
         strategies = own.rules[name].arguments
         if type(st.data()) in map(type, strategies.values()):
             raise InvalidScript(f"@initialize {name} takes st.data()")
-        yield RuleInvocation(name, {key: choose_example(e, first) for key, e in strategies.items()})
+        examples = {key: example_records(each) for key, each in strategies.items()}
+        if not all(examples.values()):
+            raise InvalidScript("an argument of @initialize needs a running test")
+        yield RuleInvocation(name, {key: each[0] for key, each in examples.items()})
 
 
 def _missing_initializers(
@@ -226,53 +219,40 @@ def _missing_initializers(
         yield RuleInvocation(name, {})
 
 
-def repeat_call_if_enabled(
-    machine: ModelMachine[Any], call: RuleInvocation, bundles: dict[str, list[Any]]
-) -> bool:
+def _repeat_call_if_enabled(machine: ModelMachine[Any], call: RuleInvocation) -> bool:
     """Repeat a call if Hypothesis could make it now. Return whether it was made."""
-    rule = machine._wavetank.definitions.rules[call.rule]
-    if set(call.arguments) != set(rule.arguments):
-        raise InvalidScript(f"rule {call.rule} now takes other arguments")
-    drawable = {
-        name: list(bundle_choices(source, bundles.get(source.name, ())).values())
-        for name, source in rule.arguments.items()
-        if isinstance(source, Bundle)
-    }
-    for name, strategy in rule.arguments.items():
-        choices = drawable[name] if name in drawable else sampled_from_values(strategy)
-        saved = call.arguments[name]
-        if isinstance(saved, BundlePosition) and choices and saved.index < len(choices):
-            original = choices[saved.index]
-        else:
-            original = present_choice(saved, choices or ())
-        if original is not saved:
-            call = evolve(call, arguments={**call.arguments, name: original})
-    if not all(call.arguments[name] in values for name, values in drawable.items()):
+    try:
+        arguments = _arguments_for(machine, call)
+    except CallNotEnabled as reason:
+        machine._wavetank.calls.note_skipped(call.rule, str(reason))
         return False
-    if not all(holds(machine, each, machine) for each in rule.preconditions):
-        return False
-    call_without_hypothesis(machine, call, call.replayed_arguments(), bundles)
+    call_without_hypothesis(machine, call, arguments)
     return True
 
 
-def call_without_hypothesis(
-    machine: ModelMachine[Any],
-    call: RuleInvocation,
-    arguments: dict[str, Any],
-    bundles: dict[str, list[Any]],
-) -> None:
-    """Make a call without Hypothesis, and add its result to the ``bundles`` that it targets."""
+def _arguments_for(machine: ModelMachine[Any], call: RuleInvocation) -> dict[str, Argument]:
+    """Return this run's arguments for a call, or raise ``CallNotEnabled``."""
     execution = machine._wavetank
     rule = execution.definitions.rules[call.rule]
-    for name, source in rule.arguments.items():
-        # Older releases of Hypothesis have a subclass of Bundle instead of the attribute.
-        consumes = getattr(source, "consume", type(source).__name__ == "BundleConsumer")
-        if isinstance(source, Bundle) and consumes:
-            choices = bundle_choices(source, bundles[source.name])
-            drawn = list(choices.values()).index(call.arguments[name])
-            del bundles[source.name][list(choices)[drawn]]
-    result = execution.call_rule(call, rule.function, arguments)
-    is_multiple = type(result).__name__ == "MultipleResults"
-    for target in rule.targets:
-        bundles.setdefault(target, []).extend(result if is_multiple else (result,))
+    if set(call.arguments) != set(rule.arguments):
+        raise InvalidScript(f"rule {call.rule} now takes other arguments")
+    bundles = execution.arguments.bundles
+    for each in rule.bundles:  # a precondition may rely on these
+        if not bundles.contents(each.name):
+            raise CallNotEnabled(f"the Bundle {each.name} is empty")
+    if not all(holds(machine, each, machine) for each in rule.preconditions):
+        raise CallNotEnabled("its precondition is false")
+    return execution.arguments.repeat_all(call, rule.arguments)
+
+
+def call_without_hypothesis(
+    machine: ModelMachine[Any], planned: RuleInvocation, arguments: Mapping[str, Argument]
+) -> None:
+    """Make a call, add its result to the Bundles that it targets, and check the invariants."""
+    execution = machine._wavetank
+    rule = execution.definitions.rules[planned.rule]
+    call = execution.arguments.record_call(planned, arguments)
+    values = {name: each.value for name, each in arguments.items()}
+    result = execution.call_rule(call, rule.function, values)
+    execution.arguments.bundles.add_result(call, rule.targets, result)
     execution.check_invariants()

@@ -14,7 +14,7 @@ from wavetank.engine.inside_summary import Progress
 from wavetank.invariants.plurals import format_count, join_first
 from wavetank.stateful.execution.concurrency.client_log import ClientLog
 from wavetank.stateful.execution.scripts import RuleInvocation
-from wavetank.stateful.traces.rule_arguments import describe_argument, describe_arguments
+from wavetank.stateful.support.draws import describe_argument, describe_arguments
 
 MAX_LISTED_VALUES = 6
 

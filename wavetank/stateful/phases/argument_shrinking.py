@@ -3,27 +3,25 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
+from contextlib import suppress
 from typing import Any
 
-from hypothesis.stateful import Bundle
+from attrs import evolve
+from hypothesis.errors import InvalidArgument
 from hypothesis.strategies import SearchStrategy
 
 from wavetank.model.interface import Action
 from wavetank.stateful.execution.scripts import (
-    BundlePosition,
-    DrawnValues,
     RuleInvocation,
     ShrinkAttempt,
 )
-from wavetank.stateful.support.strategy_values import is_plain_bundle, simplest_value
+from wavetank.stateful.support.draws import DrawnValues
+from wavetank.stateful.support.strategy_values import simplest_record
 
 ScriptEntries = tuple[Action | RuleInvocation, ...]
 
 MAX_SHRINK_PASSES = 3
 """Most passes over all arguments. A simpler value can make an earlier argument simpler too."""
-
-MAX_BUNDLE_POSITIONS = 8
-"""The positions at which a value is looked for. A shrunk script puts few values in a Bundle."""
 
 
 def shrink_arguments(
@@ -35,9 +33,8 @@ def shrink_arguments(
     """Return the entries with the simplest arguments and draws with which they still fail.
 
     A call that takes a value from a Bundle follows that value as it shrinks. Run the result once,
-    to put the values in place of their positions.
+    so that its records show the new values.
     """
-    entries = _with_bundle_positions(entries, rules, attempt)
     for _ in range(MAX_SHRINK_PASSES):
         before, count = repr(entries), 0
         for position in range(len(entries)):
@@ -51,28 +48,12 @@ def shrink_arguments(
     return entries
 
 
-def _with_bundle_positions(
-    entries: ScriptEntries, rules: Mapping[str, Any], attempt: ShrinkAttempt
-) -> ScriptEntries:
-    """Replace each value from a Bundle by the position with which the same calls are made."""
-    executed = repr(entries)
-    for position, call in enumerate(entries):
-        arguments = rules[call.rule].arguments if isinstance(call, RuleInvocation) else {}
-        for name in (name for name, each in arguments.items() if is_plain_bundle(each)):
-            candidates = (
-                _with_argument(entries, position, name, BundlePosition(index))
-                for index in range(MAX_BUNDLE_POSITIONS)
-            )
-            entries = next((e for e in candidates if repr(attempt(e)) == executed), entries)
-    return entries
-
-
 def _with_argument(
     entries: ScriptEntries, position: int, name: str, value: object
 ) -> ScriptEntries:
     call = entries[position]
     assert isinstance(call, RuleInvocation)
-    changed = RuleInvocation(call.rule, {**call.arguments, name: value}, call.inside)
+    changed = evolve(call, arguments={**call.arguments, name: value})
     return (*entries[:position], changed, *entries[position + 1 :])
 
 
@@ -85,7 +66,7 @@ def _shrinkable_arguments(
             value = entry.arguments[name]
             if isinstance(value, DrawnValues):
                 yield from ((name, index, each) for index, each in enumerate(value.strategies))
-            elif not isinstance(strategy, Bundle):
+            else:
                 yield name, None, strategy
 
 
@@ -115,6 +96,9 @@ def _shrink_one_argument(
             known[key] = not is_cut_short and attempt(replaced(value)) is not None
         return known[key]
 
-    found = simplest_value(strategy, fails) if has_budget() else []
+    found = []
+    if has_budget():
+        with suppress(InvalidArgument):  # the value comes from a Bundle, or from the machine
+            found = simplest_record(strategy, fails)
     # A search that was cut short may have stopped at a value that is less simple.
     return replaced(found[0]) if found and has_budget() else entries

@@ -6,7 +6,6 @@ They are the listed values of each strategy, or the ends of its range, or else a
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import suppress
 from itertools import islice, product
 from math import isfinite, prod
 from random import Random
@@ -15,11 +14,10 @@ from typing import Any
 from hypothesis import strategies as st
 from hypothesis.stateful import Bundle
 
-from wavetank.stateful.execution.scripts import InvalidScript, RuleInvocation
+from wavetank.stateful.execution.scripts import RuleInvocation
 from wavetank.stateful.passes.schedule_summary import ArgumentValues
 from wavetank.stateful.support.strategy_values import (
-    MAX_EXAMPLES,
-    choose_example,
+    example_records,
     sampled_from_values,
 )
 
@@ -64,8 +62,8 @@ def _mixed(lists: list[Sequence[object]]) -> Iterator[tuple[object, ...]]:
 def _values_of(strategy: st.SearchStrategy[Any]) -> ArgumentValues:
     if isinstance(strategy, Bundle) or type(strategy) is type(st.data()):
         return ArgumentValues((), is_whole=False)
-    if (listed := sampled_from_values(strategy)) is not None:
-        return ArgumentValues(listed, is_whole=True)
+    if sampled_from_values(strategy) is not None:
+        return ArgumentValues(example_records(strategy), is_whole=True)
     plain = getattr(strategy, "wrapped_strategy", strategy)
     low = getattr(plain, "start", getattr(plain, "min_value", None))
     high = getattr(plain, "end", getattr(plain, "max_value", None))
@@ -74,17 +72,6 @@ def _values_of(strategy: st.SearchStrategy[Any]) -> ArgumentValues:
     ends = [each for each in (low, high) if isinstance(each, int | float) and isfinite(each)]
     if len(ends) == 2:
         return ArgumentValues(ends, is_whole=False)
-    examples = _examples(strategy)
+    examples = example_records(strategy)
     is_whole = {repr(each) for each in examples} == {"False", "True"}
     return ArgumentValues([*(each for each in ends if each not in examples), *examples], is_whole)
-
-
-def _examples(strategy: st.SearchStrategy[Any]) -> list[object]:
-    def example(index: int) -> object:
-        return choose_example(strategy, lambda values: values[index])
-
-    examples: list[object] = []
-    with suppress(IndexError, InvalidScript):
-        for index in range(MAX_EXAMPLES):
-            examples.append(example(index))
-    return examples

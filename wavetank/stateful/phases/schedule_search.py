@@ -288,7 +288,7 @@ class ScheduleSearch:
         failure = self._rerun(script, self._session, on_start=watch)
         count_timeline(instances[0])
         spans = instances[0]._wavetank.spans
-        log = next((each.log for each in spans if each.entry is script.entries[-1]), None)
+        log = next((each.log for each in spans if each.entry == script.entries[-1]), None)
         self._work += RUN_COST + self._step_cost * (small_steps_checked() - steps)
         self._work += CALL_COST * len(log.records) if log else 0
         return failure, log

@@ -3,12 +3,26 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable
-from copy import copy
+from collections.abc import Callable, Collection, Hashable
+from copy import copy, deepcopy
+from dataclasses import is_dataclass
 from types import NoneType
 from typing import Any
 
 from wavetank.stateful.support.user_source import is_library_class
+
+
+def copy_containers(value: Any, keep: Collection[Any] = ()) -> Any:
+    """Copy containers and mutable dataclasses, except the objects to ``keep``."""
+    if any(value is each for each in keep):
+        return value
+    if is_dataclass(value) and not isinstance(value, Hashable):  # it is mutable
+        return deepcopy(value, {id(each): each for each in keep})
+    if type(value) in (list, set):
+        return type(value)(copy_containers(each, keep) for each in value)
+    if type(value) is dict:
+        return {key: copy_containers(item, keep) for key, item in value.items()}
+    return value
 
 
 def is_same_snapshot(before: Any, after: Any) -> bool:

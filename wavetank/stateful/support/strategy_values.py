@@ -11,16 +11,16 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import lru_cache
 from queue import SimpleQueue
 from random import Random
-from typing import Any, TypeGuard
+from typing import Any
 
 from hypothesis import HealthCheck, Phase, Verbosity, find, settings
 from hypothesis import strategies as st
-from hypothesis.control import current_build_context
-from hypothesis.errors import HypothesisException
-from hypothesis.stateful import Bundle
+from hypothesis.errors import HypothesisException, InvalidArgument
 
 from wavetank.model.identity_cache import IdentityKey
+from wavetank.stateful.support.draws import NO_VALUE, Draw, record_of
 from wavetank.stateful.support.overhead import skip_random_registration, skip_wavetank_constant_scan
+from wavetank.stateful.support.recorded_choices import choices_of_test_case
 
 MAX_EXAMPLES = 12
 """Most examples of a strategy that does not list its values."""
@@ -37,69 +37,49 @@ def sampled_from_values(strategy: Any) -> Sequence[Any] | None:
     return values if is_plain and isinstance(values, tuple | list | range) else None
 
 
-def is_plain_bundle(strategy: object) -> TypeGuard[Bundle[Any]]:
-    """Return whether a strategy may draw each value of a Bundle, without a filter or a map."""
-    return isinstance(strategy, Bundle) and not getattr(strategy, "_transformations", ())
+def example_records(strategy: st.SearchStrategy[Any]) -> Sequence[Any]:
+    """Return the records of a strategy's listed values, or of a few distinct ones.
 
-
-def bundle_choices(bundle: Bundle[Any], values: Sequence[Any]) -> dict[int, Any]:
-    """Return what a Bundle of ``values`` can draw after its filters and maps, by position."""
-    choices = dict(enumerate(values))
-    for kind, function, *_ in getattr(bundle, "_transformations", ()):
-        if kind == "map":
-            choices = {position: function(each) for position, each in choices.items()}
-        else:
-            choices = {position: each for position, each in choices.items() if function(each)}
-    return choices
-
-
-def choose_example(strategy: st.SearchStrategy[Any], choose: Callable[[Sequence[Any]], Any]) -> Any:
-    """Return the one that ``choose`` picks of a few distinct values, the simplest first.
-
-    There are none if the strategy needs a running machine. A generated value is drawn again from
-    its choices: a rule may change it, and one such as ``st.randoms()`` goes on drawing.
+    The simplest is first. There are none if the strategy needs a running machine.
     """
-    if (listed := sampled_from_values(strategy)) is not None:
-        return choose(listed)
-    value, choices = choose(_generated_examples(IdentityKey(strategy)))
-    if choices is None or type(value) in (int, bool, float, str, bytes):
-        return value
-    context = current_build_context()
-    outer = context.data  # st.builds and others draw from this, whatever they are given
-    context.data = type(outer)(random=Random(0), prefix=choices)
-    try:
-        return context.data.draw(strategy)
-    finally:
-        context.data = outer
+    listed = sampled_from_values(strategy)
+    if listed is None:
+        return _generated_examples(IdentityKey(strategy))
+    if isinstance(listed, range):
+        return listed
+    return [record_of(each, (index,)) for index, each in enumerate(listed)]
 
 
 @lru_cache(maxsize=256)
 def _generated_examples(strategy: IdentityKey[st.SearchStrategy[Any]]) -> tuple[Any, ...]:
     examples: dict[str, Any] = {}
 
-    def with_choices(value: Any) -> tuple[Any, Any]:
-        return value, getattr(current_build_context().data, "choices", None)
-
-    def collect(example: tuple[Any, Any]) -> bool:
-        examples.setdefault(repr(example[0]), example)
+    def collect(record: Any) -> bool:
+        is_plain = isinstance(record, Draw) and record.value is not NO_VALUE
+        examples.setdefault(record.text if is_plain else repr(record), record)
         return False
 
-    simplest_value(strategy.it.map(with_choices), collect, MAX_EXAMPLES + MAX_EXAMPLES // 2)
+    try:
+        simplest_record(strategy.it, collect, MAX_EXAMPLES + MAX_EXAMPLES // 2)
+    except InvalidArgument:  # some of its values need a machine, so the others would mislead
+        return ()
     return tuple(examples.values())[:MAX_EXAMPLES]
 
 
-def simplest_value(
+def simplest_record(
     strategy: st.SearchStrategy[Any], condition: Callable[[Any], bool], attempts: int = MAX_ATTEMPTS
 ) -> list[Any]:
-    """Return a list with the simplest value that meets the condition; empty if none is found.
+    """Return a list with the simplest record that meets the condition; empty if none is found.
 
+    Raises Hypothesis's ``InvalidArgument`` if the strategy needs a running machine.
     ``hypothesis.find`` runs in another thread, and the condition is evaluated in this one.
     """
     questions: SimpleQueue[tuple[Any] | None] = SimpleQueue()
     answers: SimpleQueue[bool | None] = SimpleQueue()
+    records = strategy.map(lambda value: record_of(value, choices_of_test_case()))
 
-    def ask(value: Any) -> bool:
-        questions.put((value,))
+    def ask(record: Any) -> bool:
+        questions.put((record,))
         if (answer := answers.get()) is None:
             raise KeyboardInterrupt  # the caller has failed, and Hypothesis does not catch this
         return answer
@@ -107,7 +87,9 @@ def simplest_value(
     def search() -> list[Any]:
         try:
             skip_random_registration()
-            return [find(strategy, ask, settings=_find_settings(attempts), random=Random(0))]
+            return [find(records, ask, settings=_find_settings(attempts), random=Random(0))]
+        except InvalidArgument:
+            raise
         except (HypothesisException, KeyboardInterrupt):
             return []
         finally:

@@ -66,6 +66,7 @@ from wavetank.stateful.execution.scripts import (
 )
 from wavetank.stateful.options.accepted_findings import ACCEPT_TITLE, describe_how_to_accept
 from wavetank.stateful.options.definitions import definitions_of
+from wavetank.stateful.support.draws import describe_arguments
 from wavetank.stateful.support.user_source import assert_statement_at
 from wavetank.stateful.traces.injections import (
     INSIDE_TITLE,
@@ -74,7 +75,6 @@ from wavetank.stateful.traces.injections import (
 )
 from wavetank.stateful.traces.notes import NOTES_TITLE, format_notes, recording_notes
 from wavetank.stateful.traces.rule_arguments import (
-    describe_arguments,
     dump_arguments,
 )
 
