@@ -88,6 +88,7 @@ def test_a_harmless_setting_stays(setting):
 
 def test_references_and_labels_stay():
     data = {
+        "data": [{"secretKey": "ADMIN_PASSWORD"}],  # of an ExternalSecret
         "labels": {"token": "blue"},
         "env": [{"name": "PASSWORD", "valueFrom": {"secretKeyRef": {"name": "a", "key": "b"}}}],
         "spec": {"secret": "db", "secretKey": "password", "automountServiceAccountToken": False},

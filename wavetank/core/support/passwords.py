@@ -49,7 +49,7 @@ _PLACEHOLDER = re.compile(rf'{REDACTED}(?:[_-]\d+)?!?\s*|\{{"{REDACTED}":.*')
 _FIELDS_WITHOUT_PASSWORDS = LABEL_FIELDS | {"description", "expression", "pattern", "rule"}
 
 _NAME = rf"(?<![\w.-])(?P<name>(?=[\w.-]{{0,60}}?(?i:{_HINT}))[\w.-]++)"
-_NEXT_SETTING = r"""[;&,][\w ]{1,30}=|&&|["'][,\]})]| +(?:#|--?\w|[\w.]+=)"""
+_NEXT_SETTING = r"""[;&,][\w ]{1,30}=|&&|["'][,\]})]| (?:#|--?\w|[\w.]+=)"""
 _QUOTED = (
     r"""(?:"(?P<double>(?:[^"\\\n]|\\.)*)"|\\"(?P<escaped>.*?)\\"|'(?P<single>(?:[^'\n]|'')*)')"""
 )
@@ -114,9 +114,9 @@ def map_passwords(data: Any, replace: Replace, name: str = "", is_setting: bool 
 
     With ``is_setting``, the application chose that name, as it does for a variable.
     """
+    if name in _FIELDS_WITHOUT_PASSWORDS:
+        return data
     if isinstance(data, dict):
-        if name in _FIELDS_WITHOUT_PASSWORDS:
-            return data
         if data.get("kind") == "Secret" and isinstance(values := data.get("data"), dict):
             return data | {"data": {k: _map_base64(e, replace, k) for k, e in values.items()}}
         is_setting |= name in ("data", "stringData", "env")
@@ -130,10 +130,10 @@ def map_passwords(data: Any, replace: Replace, name: str = "", is_setting: bool 
         return [
             map_passwords(each, replace, previous, True)
             if _is_option(previous) and not _is_option(each)
-            else map_passwords(each, replace, name, is_setting and name != "env")
+            else map_passwords(each, replace, "" if isinstance(each, dict) else name, is_setting)
             for previous, each in zip(["", *data], data, strict=False)
         ]
-    if not isinstance(data, str | int) or name in _FIELDS_WITHOUT_PASSWORDS:
+    if not isinstance(data, str | int):
         return data
     text = str(data).strip()
     if _is_password(name, text, _SETTING_NAME if is_setting else _FIELD_NAME):
