@@ -23,8 +23,10 @@ from tests.stateful.apps import (
 )
 from wavetank.core.support.errors import BadInput
 from wavetank.stateful import within_seconds
+from wavetank.stateful.execution.run_arguments import RunArguments
 from wavetank.stateful.execution.scripts import MachineScript
-from wavetank.stateful.support.strategy_values import choose_example, simplest_value
+from wavetank.stateful.support.draws import describe_argument
+from wavetank.stateful.support.strategy_values import example_records, simplest_record
 
 pytestmark = pytest.mark.usefixtures("whole_search")
 
@@ -101,11 +103,11 @@ def test_example_is_redrawn_without_the_choices_of_the_test_case(strategy):
     @settings(database=None, deadline=None, suppress_health_check=list(HealthCheck))
     @given(st.none())
     def check(_):
-        examples = []
-        choose_example(strategy, lambda found: examples.extend(found) or found[0])
+        examples = example_records(strategy)
         assert len(examples) > 3
         for example in examples:
-            assert choose_example(strategy, lambda _, chosen=example: chosen) == example[0]
+            drawn = RunArguments(None).repeat(strategy, example)
+            assert describe_argument(drawn.value) == describe_argument(example)
         assert not current_build_context().data.choices
 
     check()
@@ -114,7 +116,7 @@ def test_example_is_redrawn_without_the_choices_of_the_test_case(strategy):
 def test_the_search_for_a_value_forces_no_garbage_collection(monkeypatch):
     collections = []
     monkeypatch.setattr(gc, "collect", lambda: collections.append("full"))
-    assert simplest_value(st.integers(0, 9), lambda number: number > 4) == [5]
+    assert simplest_record(st.integers(0, 9), lambda number: number > 4) == [5]
     assert not collections
 
 

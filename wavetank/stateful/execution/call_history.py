@@ -18,7 +18,7 @@ class CallHistory:
       In Raft and etcd, ``teardown`` is among them.
     - ``refusal``: the last call of ``take``, ``inject`` or ``kubectl`` that returned False.
     - ``failed_waits``: how often each method that waits has timed out.
-    - ``skipped``: the rule and the reason of each call that a script could not repeat.
+    - ``first_skipped``: why a script first went on without one of its calls, or "".
     - ``lists_places``: whether the log of each call lists the places inside it.
     """
 
@@ -27,7 +27,7 @@ class CallHistory:
         self.procedures: list[tuple[str, RuleLog]] = []
         self.refusal: Refusal | None = None
         self.failed_waits: Counter[str] = Counter()
-        self.skipped: list[tuple[str, str]] = []
+        self.first_skipped = ""
         self.lists_places = False
         self._on_last_injection: Callable[[], None] = lambda: None
 
@@ -35,9 +35,9 @@ class CallHistory:
         """Record that a rule is being called."""
         self.rules.add(name)
 
-    def note_skipped(self, name: str, reason: str) -> None:
+    def note_skipped(self, reason: str) -> None:
         """Record why a script goes on without a call of a rule."""
-        self.skipped.append((name, reason))
+        self.first_skipped = self.first_skipped or reason
 
     def note_procedure(self, name: str, log: RuleLog) -> None:
         """Record that a procedure has begun, and will write to this log."""

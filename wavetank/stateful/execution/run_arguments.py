@@ -62,12 +62,14 @@ class _DataArgument(st.DataObject):
 
     def __init__(self, draw: Callable[[Strategy, object], Argument]) -> None:
         self._draw = draw
+        self._strategies: list[Strategy] = []
         self.records = DrawnValues()
+        self.records.strategies = self._strategies
 
     def draw(self, strategy: Strategy, label: object = None) -> Any:
         drawn = self._draw(strategy, label)
         self.records.append(drawn.record)
-        self.records.strategies = (*self.records.strategies, strategy)
+        self._strategies.append(strategy)
         return drawn.value
 
     __call__ = draw
@@ -147,7 +149,7 @@ class RunArguments:
             for name, strategy in sorted(strategies.items()):
                 record = call.arguments[name]
                 if isinstance(record, DrawnValues):
-                    arguments[name] = self._repeat_data(record, may_draw_more=bool(call.inside))
+                    arguments[name] = self._repeat_data(record, call)
                 elif isinstance(strategy, Bundle) and not isinstance(record, Draw):
                     arguments[name] = self._take_equal(strategy, record)
                 else:
@@ -164,7 +166,8 @@ class RunArguments:
 
     def _repeat_saved(self, strategy: Strategy, saved: Draw) -> Argument:
         """Repeat a trace's draw. If its choices now give something else, its value counts."""
-        if saved.value is NO_VALUE:
+        is_only_value = len(sampled_from_values(strategy) or ()) == 1  # rules may have changed it
+        if saved.value is NO_VALUE or is_only_value:
             drawn = self._redraw(strategy, saved)
             choices = drawn.record.choices
             if repr(choices) != repr(list(saved.choices[: len(choices)])):
@@ -212,18 +215,20 @@ class RunArguments:
                 return self.take(bundle, result)
         raise CallNotEnabled(f"the Bundle {bundle.name} lacks its value")
 
-    def _repeat_data(self, draws: DrawnValues, *, may_draw_more: bool) -> Argument:
-        """Repeat the draws of ``st.data()``. After an injection, a retry may draw further ones."""
+    def _repeat_data(self, draws: DrawnValues, call: RuleInvocation) -> Argument:
+        """Repeat the draws of ``st.data()``. A changed run may go on drawing, as in a retry."""
         records = enumerate(draws, 1)
+        is_as_saved = draws.strategies is None and not call.inside
+        further = source_of(())
 
         def draw(strategy: Strategy, label: object) -> Argument:
             if strategy.is_empty:
                 raise InvalidScript("there is nothing to draw")
             number, record = next(records, (0, None))
             if not number:
-                if may_draw_more:
-                    return self.draw(strategy, source_of(()))
-                raise InvalidScript("the rule draws more values than were recorded")
+                if is_as_saved:
+                    raise InvalidScript("the rule draws more values than were recorded")
+                return self.draw(strategy, further)
             drawn = self.repeat(strategy, record)
             # A choice among present objects must not return one that shrinking has removed.
             listed = None if isinstance(drawn.record, Draw) else sampled_from_values(strategy)
@@ -250,7 +255,10 @@ def _with_present_position(record: Draw, strategy: Strategy) -> Draw:
     if listed is None or not is_constant(record.value):
         return record
     wanted = _present_choice(record.value, listed)
-    return Draw((listed.index(wanted),)) if wanted in listed else record
+    if wanted not in listed:
+        return record
+    position = listed.index(wanted)
+    return Draw((position,)) if type(listed[position]) is type(wanted) else record  # 1 == True
 
 
 def _own_value(saved: Any, strategy: Strategy) -> Any:

@@ -16,7 +16,6 @@ from hypothesis.errors import UnsatisfiedAssumption
 
 from wavetank.core.support.context_variables import setting
 from wavetank.core.support.errors import errors_at
-from wavetank.core.traces.places import Injection
 from wavetank.model.interface import Action
 from wavetank.search.reduction.reads import OutsideSlice
 from wavetank.stateful.execution.execution import Execution
@@ -110,12 +109,6 @@ def rerun_script(
         reset_hypothesis_targets()
 
 
-def list_injections(machine: ModelMachine[Any], script: MachineScript) -> list[list[Injection]]:
-    """Return, place by place, what could be added inside the call with which a script ends."""
-    places = list_places(machine, script)
-    return [] if places is None else places.injections()
-
-
 def list_places(machine: ModelMachine[Any], script: MachineScript) -> PlaceList | None:
     """Return the places of the call with which a script ends, if it returns."""
     log = log_of_last_call(machine, script)
@@ -133,6 +126,21 @@ def log_of_last_call(machine: ModelMachine[Any], script: MachineScript) -> RuleL
     rerun_script(machine, evolve(script, ends=False), on_start=watch)
     spans = (each for each in executions[0].spans if each.entry == script.entries[-1])
     return next((each.log for each in spans if each.log is not None), None)
+
+
+def why_last_call_is_not_made(machine: ModelMachine[Any], script: MachineScript) -> str:
+    """Run a script. Return why the call with which it ends is not made in full, or ""."""
+    instance = new_replay_machine(machine, script)
+    execution = instance._wavetank
+    try:
+        failure, _ = run_script_on_new_machine(instance, evolve(script, ends=False))
+    except InvalidScript as error:
+        return str(error)
+    finally:
+        reset_hypothesis_targets()
+    if any(each.entry == script.entries[-1] for each in execution.spans):
+        return ""
+    return f"{failure.name} fails" if failure else execution.calls.first_skipped
 
 
 def run_script_on_new_machine(
@@ -224,7 +232,7 @@ def _repeat_call_if_enabled(machine: ModelMachine[Any], call: RuleInvocation) ->
     try:
         arguments = _arguments_for(machine, call)
     except CallNotEnabled as reason:
-        machine._wavetank.calls.note_skipped(call.rule, str(reason))
+        machine._wavetank.calls.note_skipped(str(reason))
         return False
     call_without_hypothesis(machine, call, arguments)
     return True
@@ -241,7 +249,7 @@ def _arguments_for(machine: ModelMachine[Any], call: RuleInvocation) -> dict[str
         if not bundles.contents(each.name):
             raise CallNotEnabled(f"the Bundle {each.name} is empty")
     if not all(holds(machine, each, machine) for each in rule.preconditions):
-        raise CallNotEnabled("its precondition is false")
+        raise CallNotEnabled(f"the precondition of {call.rule} is false")
     return execution.arguments.repeat_all(call, rule.arguments)
 
 

@@ -12,6 +12,7 @@ from attrs import define, field, frozen
 from wavetank.core.traces.places import format_seconds
 from wavetank.engine.inside_summary import Progress
 from wavetank.invariants.plurals import format_count, join_first
+from wavetank.model.interface import Action
 from wavetank.stateful.execution.concurrency.client_log import ClientLog
 from wavetank.stateful.execution.scripts import RuleInvocation
 from wavetank.stateful.support.draws import describe_argument, describe_arguments
@@ -72,16 +73,21 @@ class ScheduleCounts:
 
 @frozen
 class ScheduleCoverage:
-    """The search of the procedure ``rule``, after the calls ``earlier``.
+    """The search of the procedure ``rule``, after the calls and steps ``earlier``.
 
     It has called the procedure with that many ``combinations`` of the ``arguments``.
     """
 
     rule: str
-    earlier: tuple[RuleInvocation, ...]
+    earlier: tuple[Action | RuleInvocation, ...]
     arguments: Mapping[str, ArgumentValues]
     combinations: int
     counts: ScheduleCounts
+
+    @property
+    def has_model_steps(self) -> bool:
+        """Whether it began after all steps of a random run, and not only after the user's calls."""
+        return any(isinstance(each, Action) for each in self.earlier)
 
     def has(self, calls: Sequence[RuleInvocation]) -> bool:
         """Return whether it has covered the last of these calls, after the others."""
@@ -136,7 +142,10 @@ class ScheduleCoverage:
         yield f"not tried: more than {len(levels) - 1} interruptions"
 
     def _describe_start(self) -> str:
-        calls = [f"{each.rule}({describe_arguments(each.arguments)})" for each in self.earlier]
+        if self.has_model_steps:
+            return "after the steps of one random run"
+        earlier = (each for each in self.earlier if isinstance(each, RuleInvocation))
+        calls = [f"{each.rule}({describe_arguments(each.arguments)})" for each in earlier]
         return "from the initial state" + (f" after {join_first(calls)}" if calls else "")
 
     def _describe_arguments(self) -> str:

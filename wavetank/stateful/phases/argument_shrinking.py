@@ -65,7 +65,9 @@ def _shrinkable_arguments(
         for name, strategy in rules[entry.rule].arguments.items():
             value = entry.arguments[name]
             if isinstance(value, DrawnValues):
-                yield from ((name, index, each) for index, each in enumerate(value.strategies))
+                yield from (
+                    (name, index, each) for index, each in enumerate(value.strategies or ())
+                )
             else:
                 yield name, None, strategy
 
@@ -87,7 +89,7 @@ def _shrink_one_argument(
         if index is not None:
             draws = call.arguments[name]
             value = DrawnValues((*draws[:index], value, *draws[index + 1 :]))
-            value.strategies = list(draws.strategies)
+            value.strategies = draws.strategies
         return _with_argument(entries, position, name, value)
 
     def fails(value: object) -> bool:

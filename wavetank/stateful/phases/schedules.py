@@ -3,6 +3,7 @@
 If the test's code names ``concurrently``, each procedure is searched from the initial state before
 the random runs. A random run that has had clients is then repeated with single interruptions, for
 its other arguments and earlier rules. It gets the whole search if its procedure has had none.
+The model's own steps are left out of such a run, unless the procedure needs them.
 """
 
 from __future__ import annotations
@@ -15,6 +16,7 @@ from attrs import evolve
 from hypothesis import settings
 from hypothesis.errors import UnsatisfiedAssumption
 
+from wavetank.model.interface import Action
 from wavetank.search.timelines.target import has_liveness_claims
 from wavetank.stateful.execution.script_replay import simplest_initializers
 from wavetank.stateful.execution.scripts import (
@@ -24,9 +26,10 @@ from wavetank.stateful.execution.scripts import (
     RuleInvocation,
 )
 from wavetank.stateful.options.named_parts import names_clients
-from wavetank.stateful.passes.schedule_summary import ScheduleCoverage
+from wavetank.stateful.passes.schedule_summary import ArgumentValues, ScheduleCoverage
 from wavetank.stateful.passes.statistics import totals_of_run
 from wavetank.stateful.phases.context import MachineTest
+from wavetank.stateful.phases.repeated_calls import require_repeated_call
 from wavetank.stateful.phases.schedule_arguments import calls_with, values_of_arguments
 from wavetank.stateful.phases.schedule_search import ScheduleSearch
 
@@ -84,7 +87,7 @@ def _search(
     return failure
 
 
-def _script(machine: ModelMachine[Any], calls: Sequence[RuleInvocation]) -> MachineScript:
+def _script(machine: ModelMachine[Any], calls: Sequence[Action | RuleInvocation]) -> MachineScript:
     execution = machine._wavetank
     ends = execution.definitions.has_teardown or has_liveness_claims(execution.setup.start.checker)
     return MachineScript(tuple(calls), ends, execution.start, execution.fair_time)
@@ -98,12 +101,34 @@ def interrupt_clients_of_run(machine: ModelMachine[Any]) -> MachineFailure | Non
     """Repeat the user's calls in a run that has passed, with interruptions. Return a failure."""
     execution = machine._wavetank
     calls: list[RuleInvocation] = []
-    for span in execution.spans:
+    for index, span in enumerate(execution.spans):
         if isinstance(span.entry, RuleInvocation):
             calls.append(evolve(span.entry, inside=()))
-            if span.log and span.log.clients and (failure := _repeat(machine, calls)):
-                return failure
+            if span.log and span.log.clients:
+                failure = _repeat(machine, calls) or _repeat_after_all_steps(machine, index)
+                if failure is not None:
+                    return failure
     return None
+
+
+def _repeat_after_all_steps(machine: ModelMachine[Any], index: int) -> MachineFailure | None:
+    """Search a call that no schedule has reached, as its precondition may need a fault."""
+    execution = machine._wavetank
+    totals = totals_of_run(execution)
+    *earlier, call = entries = [span.entry for span in execution.spans[: index + 1]]
+    assert isinstance(call, RuleInvocation)
+    outcomes = machine._wavetank_test.state_of(_RepeatedRuns)
+    key = f"all of {entries}"
+    if key in outcomes or call.rule in totals.schedules:
+        return outcomes.get(key)
+    script = _script(machine, entries)
+    require_repeated_call(machine, script, "schedules")
+    search = ScheduleSearch(machine, BUDGET)
+    outcomes[key] = search.search([script])
+    if outcomes[key] is None and search.counts.played:
+        drawn = {name: ArgumentValues([each], False) for name, each in call.arguments.items()}
+        totals.add_schedules(ScheduleCoverage(call.rule, tuple(earlier), drawn, 1, search.counts))
+    return outcomes[key]
 
 
 def _repeat(machine: ModelMachine[Any], calls: list[RuleInvocation]) -> MachineFailure | None:
@@ -113,7 +138,7 @@ def _repeat(machine: ModelMachine[Any], calls: list[RuleInvocation]) -> MachineF
     key = repr(calls)
     if outcomes.get(key) is not None:
         return outcomes[key]
-    if covered is None:
+    if covered is None or covered.has_model_steps:
         outcomes[key] = _search(machine, settings(), earlier, call.rule, call.arguments)
     elif key not in outcomes and len(outcomes) < MAX_RANDOM_RUNS and not covered.has(calls):
         search = ScheduleSearch(machine, RANDOM_RUN_SHARE * BUDGET)

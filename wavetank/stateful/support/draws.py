@@ -10,7 +10,7 @@ import dataclasses
 import re
 import sys
 from collections import deque
-from collections.abc import Hashable, Iterable, Mapping, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from copy import deepcopy
 from enum import Enum
@@ -55,9 +55,12 @@ class Draw:
 
 
 class DrawnValues(list[Any]):
-    """The records of what a rule drew from its ``st.data()`` argument, and the ``strategies``."""
+    """The records of what a rule drew from its ``st.data()`` argument.
 
-    strategies: Sequence[Any] = ()
+    A run also notes their ``strategies``. Those of a trace have None instead.
+    """
+
+    strategies: Sequence[Any] | None = None
 
 
 def record_of(value: Any, choices: Sequence[Any]) -> Any:
@@ -65,6 +68,15 @@ def record_of(value: Any, choices: Sequence[Any]) -> Any:
     if is_constant(value):
         return value
     return Draw(choices, (), plain_copy(value), describe_argument(value))
+
+
+def results_in(records: Iterable[Any]) -> Iterator[ResultId]:
+    """Yield what these draws have taken from Bundles."""
+    for each in records:
+        if isinstance(each, DrawnValues):
+            yield from results_in(each)
+        elif isinstance(each, Draw):
+            yield from each.results
 
 
 def is_constant(value: Any) -> bool:

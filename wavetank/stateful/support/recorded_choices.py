@@ -19,6 +19,8 @@ from hypothesis.stateful import Bundle, RuleBasedStateMachine
 from hypothesis.strategies._internal.lazy import unwrap_strategies
 from hypothesis.strategies._internal.shared import SharedStrategy
 
+from wavetank.stateful.support.draws import Draw, describe_argument, record_of
+
 
 class _SeparateData(ConjectureData):
     """Data that no test case owns, so it cannot end one."""
@@ -100,6 +102,10 @@ class RecordingData(_SeparateData):
         return value
 
 
-def choices_of_test_case() -> list[Any]:
-    """Return the choices so far, without those that a strategy forces, as a provider sees them."""
-    return [each.value for each in current_build_context().data.nodes if not each.was_forced]
+def record_in_test_case(value: Any) -> Any:
+    """Return the record of a value that is all that the present test case has drawn."""
+    data = current_build_context().data
+    choices = [each.value for each in data.nodes if not each.was_forced]  # as a provider has them
+    if data._shared_strategy_draws:  # a run may have its own value already
+        return Draw(choices, text=describe_argument(value))
+    return record_of(value, choices)

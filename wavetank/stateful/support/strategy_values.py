@@ -20,7 +20,7 @@ from hypothesis.errors import HypothesisException, InvalidArgument
 from wavetank.model.identity_cache import IdentityKey
 from wavetank.stateful.support.draws import NO_VALUE, Draw, record_of
 from wavetank.stateful.support.overhead import skip_random_registration, skip_wavetank_constant_scan
-from wavetank.stateful.support.recorded_choices import choices_of_test_case
+from wavetank.stateful.support.recorded_choices import record_in_test_case
 
 MAX_EXAMPLES = 12
 """Most examples of a strategy that does not list its values."""
@@ -76,7 +76,7 @@ def simplest_record(
     """
     questions: SimpleQueue[tuple[Any] | None] = SimpleQueue()
     answers: SimpleQueue[bool | None] = SimpleQueue()
-    records = strategy.map(lambda value: record_of(value, choices_of_test_case()))
+    records = strategy.map(record_in_test_case)
 
     def ask(record: Any) -> bool:
         questions.put((record,))

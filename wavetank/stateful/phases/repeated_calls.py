@@ -1,0 +1,32 @@
+"""Ends a test as undecided if a search cannot repeat the call that it searches.
+
+A search leaves out some steps of a random run, after which Hypothesis may not make the call either.
+Only a call that does not recur after *all* of the same steps shows that runs do not repeat.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from wavetank.core.support.errors import BadInput
+from wavetank.core.support.secret_texts import hide_in_message
+from wavetank.stateful.execution.script_replay import why_last_call_is_not_made
+from wavetank.stateful.execution.scripts import MachineScript, RuleInvocation
+from wavetank.stateful.phases.shrinking import stop_hypothesis_shrinking
+
+if TYPE_CHECKING:
+    from wavetank.stateful.base import ModelMachine
+
+
+def require_repeated_call(machine: ModelMachine[Any], script: MachineScript, search: str) -> None:
+    """Raise ``BadInput`` unless a new instance makes the call with which a run's steps end."""
+    call = script.entries[-1]
+    assert isinstance(call, RuleInvocation)
+    if reason := why_last_call_is_not_made(machine, script):
+        stop_hypothesis_shrinking()
+        problem = (
+            f"{type(machine).__name__} is undecided: the search of {search} cannot repeat a call "
+            f"of {call.rule}, because after the same steps {reason}; let rules and preconditions "
+            "depend only on the machine, and create its state in __init__"
+        )
+        raise BadInput(hide_in_message(problem))
