@@ -169,7 +169,7 @@ def test_the_declared_load_outlasts_an_apply(start, tmp_path):
             "no Deployment, StatefulSet or DaemonSet is named 'apii'; did you mean 'api'",
         ),
         ({"api": "high"}, "expected the CPU that each workload needs"),
-        ("1200m", "expected the CPU that each workload needs"),
+        ("1200m", "cpu_load: expected a dict"),
     ],
 )
 def test_a_wrong_load_is_an_error(start, option, message):

@@ -123,7 +123,7 @@ def test_searches_without_manifests(model):
 
 def test_the_seeds():
     kinds = {next(iter(seed.recipe), ""): seed for tier in seed_tiers() for seed in tier}
-    for recipe in ({"variant": ""}, *(seed.recipe for seed in kinds.values())):
+    for recipe in ({"variant": "default"}, *(seed.recipe for seed in kinds.values())):
         assert not missing_rules(build_cluster(recipe).config)
 
 
