@@ -49,6 +49,9 @@ class Plan:
 class Opaque:
     replicas = 9
 
+class Sized(enum.Enum):
+    replicas = enum.nonmember(9)
+
 class App(KubeMachine):
     manifests = "app.yaml"
     start_converged = True
@@ -125,8 +128,13 @@ def test_a_dataclass_argument_replays_and_passes_after_the_fix(tmp_path, wavetan
     assert done.returncode == 3 and "Plan has a new field, owner" in done.stdout
 
 
+def test_an_argument_without_a_literal_is_built_again_by_its_strategy(tmp_path, wavetank):
+    run_failing_project(tmp_path, re.sub(r"plan=.*", "plan=st.builds(Opaque))", RESIZE))
+    assert wavetank("replay", saved_trace_path(tmp_path), "--with", "test_app.py").returncode == 1
+
+
 def test_a_trace_that_could_never_replay_is_not_saved(tmp_path):
-    body = re.sub(r"plan=.*", "plan=st.builds(Opaque))", RESIZE)
+    body = re.sub(r"plan=.*", "plan=st.sampled_from(Sized('Nameless', 'LARGE')))", RESIZE)
     output = run_failing_project(tmp_path, body)
     assert "small is violated" in output
     assert "not saved: a trace cannot store the arguments of resize(plan=" in output

@@ -20,6 +20,7 @@ TRACE_VERSION = 16
 """The format of new traces.
 
 Format 15 stores a renamed invariant under its former name (``former_names``).
+It has the values of a rule's arguments, but not their choices or their origin in a Bundle.
 Format 14 also lacks the actions ``kubectl_create`` and ``pass_part_of_second``, and the switches
 and pauses of clients.
 Format 13 also lacks ``EtcdConfig.own_clients``, and the requests and watches of those clients.
@@ -53,6 +54,7 @@ class RuleCall:
 
     - ``rule``: the method's name, and ``text``, the call as it is displayed.
     - ``arguments``: the arguments as a Python literal, or None if they cannot be written as one.
+      A value from a Bundle is written as the earlier call that has returned it.
     - ``start``, ``stop``: the range of the trace's actions that the call took; may be empty.
     - ``inside``: the faults and interruptions that the search injected while it ran.
     """

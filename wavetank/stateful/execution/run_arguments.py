@@ -146,15 +146,15 @@ class RunArguments:
         """Return this run's arguments for a recorded call. May raise ``CallNotEnabled``."""
         arguments = {}
         with self.bundles.unchanged_if_not_enabled():
-            for name, strategy in sorted(strategies.items()):
-                record = call.arguments[name]
+            for name, record in call.arguments.items():
+                strategy = strategies[name]
                 if isinstance(record, DrawnValues):
                     arguments[name] = self._repeat_data(record, call)
                 elif isinstance(strategy, Bundle) and not isinstance(record, Draw):
                     arguments[name] = self._take_equal(strategy, record)
                 else:
                     arguments[name] = self.repeat(strategy, record)
-        return {name: arguments[name] for name in call.arguments}
+        return arguments
 
     def repeat(self, strategy: Strategy, record: Any) -> Argument:
         """Return this run's value for a record."""
