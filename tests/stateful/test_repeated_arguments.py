@@ -9,7 +9,7 @@ from hypothesis import assume
 from hypothesis import strategies as st
 from hypothesis.stateful import Bundle, consumes, initialize, multiple, precondition, rule
 
-from tests.stateful.apps import counterexample, run_test
+from tests.stateful.apps import counterexample, deployment, run_test
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.replay import replay
 from wavetank.core.traces.trace_file import dump_trace, load_trace
@@ -198,6 +198,34 @@ def test_a_value_that_goes_on_drawing_repeats_its_failure(strategy, choose):
             assert choose(source) < 5
 
     assert len(failing_calls(Chooses)) == 1
+
+
+def test_a_trace_has_no_password_that_comes_from_a_bundle(tmp_path):
+    (tmp_path / "app.yaml").write_text(
+        "{apiVersion: v1, kind: Secret, metadata: {name: db}, stringData: {key: MARKER-4711-x}}\n"
+        f"---\n{deployment()}"
+    )
+
+    class Logins(KubeMachine):
+        manifests = tmp_path / "app.yaml"
+        start_converged = True
+        faults = {}
+        user_operations = []
+        vary = ()
+        fix_seconds = 0
+        logins = Bundle("logins")
+
+        @initialize(target=logins)
+        def read(self):
+            return Job(["MARKER-4711-x"])
+
+        @rule(login=logins)
+        def log_in(self, login):
+            raise AssertionError
+
+    calls = counterexample(Logins, **RUNS).machine.calls
+    assert calls[-1].text.startswith("log_in(login=Job(")
+    assert "MARKER" not in repr(calls)
 
 
 def test_each_schedule_has_its_own_drawn_values():

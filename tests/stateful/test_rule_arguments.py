@@ -113,6 +113,8 @@ def instance(module, name, state):
         (instance("", "Release", {}), "new field, tag"),
         ("{'a': ('<Decimal>', 'x')}", "damaged"),
         ("{'a': Plain()}", "damaged"),
+        ("{'a': ('<draw>', {'choices': [None], 'results': []})}", "damaged"),
+        ("{'a': ('<draw>', {'choices': [], 'results': [['make', 0]]})}", "damaged"),
         ("{'a': ('<set>', ('<range>', [0, 9, 1]))}", "damaged"),
         ("{'a': ('<tuple>', ('<range>', [0, 9, 1]))}", "damaged"),
     ],

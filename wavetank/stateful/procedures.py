@@ -111,7 +111,7 @@ def _declare_procedure(options: RuleOptions, arguments: dict[str, Any], method: 
         )
 
     @wraps(method)
-    def run(machine: ModelMachine[Any], *args: Any, **kwargs: Any) -> Any:
+    def run(machine: ModelMachine[Any], /, *args: Any, **kwargs: Any) -> Any:
         __tracebackhide__ = True
         execution = machine._wavetank
         if execution.rule_run is not None:

@@ -111,7 +111,8 @@ def replay_on_machine(
         def work() -> None:
             execution.begin_script()
             execution.check_invariants()
-            run.after_step, position, bundles = check, record.start, dict[str, list[Any]]()
+            run.after_step = check
+            position = record.start
             for call, span in zip(calls, record.calls, strict=True):
                 for step in steps[position : span.start]:
                     actor.take(step)
@@ -121,7 +122,7 @@ def replay_on_machine(
                     run.start_all_programs()
                 turns.update(execution.run)
                 if control is not ControlRunMode.OPERATIONS or call.rule in needed:
-                    repeat_call_if_enabled(machine, call, bundles)
+                    repeat_call_if_enabled(machine, call)
                 position = span.stop
             for step in steps[position : record.stop]:
                 actor.take(step)

@@ -10,14 +10,13 @@ from collections import Counter
 from collections.abc import Callable, Collection, Mapping
 from contextlib import suppress
 from copy import deepcopy
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from attrs import evolve, frozen
 from hypothesis import strategies as st
-from hypothesis.errors import UnsatisfiedAssumption
+from hypothesis.errors import InvalidArgument, UnsatisfiedAssumption
 from hypothesis.reporting import verbose_report
 from hypothesis.stateful import Bundle, RuleBasedStateMachine
-from hypothesis.strategies._internal.strategies import check_strategy
 
 from wavetank.core.support.secret_texts import original_among
 from wavetank.model.api.meta import ApiObject, key_of
@@ -32,11 +31,13 @@ from wavetank.stateful.support.draws import (
     is_constant,
     plain_copy,
 )
-from wavetank.stateful.support.recorded_choices import RecordingData, source_of
+from wavetank.stateful.support.recorded_choices import (
+    ChoiceSource,
+    RecordingData,
+    data_class,
+    source_of,
+)
 from wavetank.stateful.support.strategy_values import sampled_from_values
-
-if TYPE_CHECKING:
-    from hypothesis.internal.conjecture.data import ConjectureData
 
 Strategy = st.SearchStrategy[Any]
 
@@ -92,12 +93,14 @@ class RecordedStrategy(st.SearchStrategy[Argument]):
         return repr(self._strategy)
 
     def do_validate(self) -> None:
-        check_strategy(self._strategy)
+        if not isinstance(self._strategy, st.SearchStrategy):
+            raise InvalidArgument(f"expected a strategy, but got {self._strategy!r}")
+        self._strategy.validate()
 
     def calc_label(self) -> int:
         return self._strategy.label
 
-    def do_draw(self, data: ConjectureData) -> Argument:
+    def do_draw(self, data: ChoiceSource) -> Argument:
         if type(self._strategy) is type(st.data()):
             draw = data.draw(self._strategy).draw
             return data_argument(lambda each, label: draw(RecordedStrategy(each), label=label))
@@ -125,7 +128,7 @@ class RunArguments:
         records = {name: _shortest_record(each) for name, each in arguments.items()}
         return evolve(planned, arguments=records, number=number)
 
-    def draw(self, strategy: Strategy, source: ConjectureData) -> Argument:
+    def draw(self, strategy: Strategy, source: ChoiceSource) -> Argument:
         """Draw a new value with the choices of ``source``."""
 
         def pick(bundle: Bundle[Any]) -> ResultId:
@@ -191,7 +194,7 @@ class RunArguments:
         return self._draw(strategy, source_of(record.choices), pick)
 
     def _draw(
-        self, strategy: Strategy, source: ConjectureData, pick: Callable[[Bundle[Any]], ResultId]
+        self, strategy: Strategy, source: ChoiceSource, pick: Callable[[Bundle[Any]], ResultId]
     ) -> Argument:
         results: list[ResultId] = []
 
@@ -199,7 +202,7 @@ class RunArguments:
             results.append(pick(bundle))
             return self.bundles.take(bundle, results[-1])
 
-        data = RecordingData(self._machine, source, take, self._shared)
+        data: RecordingData = data_class(RecordingData)(self._machine, source, take, self._shared)
         value = data.draw(strategy)
         is_of_run = bool(results) or (data.depends_on_run and not is_constant(value))
         copy = NO_VALUE if is_of_run else plain_copy(value)

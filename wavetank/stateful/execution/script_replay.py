@@ -161,7 +161,7 @@ def run_script_on_new_machine(
         execution.check_invariants()
         for entry in (*_missing_initializers(machine, script), *script.entries):
             if isinstance(entry, RuleInvocation):
-                is_done = _repeat_call_if_enabled(machine, entry)
+                is_done = repeat_call_if_enabled(machine, entry)
             else:
                 is_done = execution.advance_if_enabled(entry)
             if not is_done:
@@ -227,7 +227,7 @@ def _missing_initializers(
         yield RuleInvocation(name, {})
 
 
-def _repeat_call_if_enabled(machine: ModelMachine[Any], call: RuleInvocation) -> bool:
+def repeat_call_if_enabled(machine: ModelMachine[Any], call: RuleInvocation) -> bool:
     """Repeat a call if Hypothesis could make it now. Return whether it was made."""
     try:
         arguments = _arguments_for(machine, call)

@@ -81,7 +81,7 @@ def results_in(records: Iterable[Any]) -> Iterator[ResultId]:
 
 def is_constant(value: Any) -> bool:
     """Return whether nothing can change a value, and an equal one would do as well."""
-    kind = type(value)
+    kind: Any = type(value)
     if value is None or isinstance(value, Enum):
         return True
     if kind in (tuple, frozenset):
@@ -117,9 +117,10 @@ def _parts_of(value: Any) -> Iterable[Any] | None:
         return *value, *value.values(), *attributes
     if isinstance(value, list | tuple | set | frozenset | deque):
         return *value, *attributes
-    if attrs.has(kind) or dataclasses.is_dataclass(kind):
-        fields = attrs.fields(kind) if attrs.has(kind) else dataclasses.fields(kind)
-        return *(getattr(value, each.name) for each in fields), *attributes
+    if attrs.has(kind):
+        return *attrs.astuple(value, recurse=False), *attributes
+    if dataclasses.is_dataclass(kind):
+        return *(getattr(value, each.name) for each in dataclasses.fields(kind)), *attributes
     return None
 
 
