@@ -9,7 +9,7 @@ from hypothesis import assume
 from hypothesis import strategies as st
 from hypothesis.stateful import Bundle, consumes, initialize, multiple, precondition, rule
 
-from tests.stateful.apps import counterexample, deployment, run_test
+from tests.stateful.apps import counterexample, run_test
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.replay import replay
 from wavetank.core.traces.trace_file import dump_trace, load_trace
@@ -202,8 +202,8 @@ def test_a_value_that_goes_on_drawing_repeats_its_failure(strategy, choose):
 
 def test_a_trace_has_no_password_that_comes_from_a_bundle(tmp_path):
     (tmp_path / "app.yaml").write_text(
-        "{apiVersion: v1, kind: Secret, metadata: {name: db}, stringData: {key: MARKER-4711-x}}\n"
-        f"---\n{deployment()}"
+        "{apiVersion: v1, kind: Pod, metadata: {name: db}, spec: {containers: "
+        "[{name: db, image: 'db:v1', env: [{name: DB_PASSWORD, value: MARKER-4711-x}]}]}}"
     )
 
     class Logins(KubeMachine):
