@@ -202,8 +202,9 @@ def test_a_value_that_goes_on_drawing_repeats_its_failure(strategy, choose):
 
 def test_a_trace_has_no_password_that_comes_from_a_bundle(tmp_path):
     (tmp_path / "app.yaml").write_text(
-        "{apiVersion: v1, kind: Pod, metadata: {name: db}, spec: {containers: "
-        "[{name: db, image: 'db:v1', env: [{name: DB_PASSWORD, value: MARKER-4711-x}]}]}}"
+        "{apiVersion: apps/v1, kind: Deployment, metadata: {name: db}, spec: {selector: "
+        "{matchLabels: {app: db}}, template: {metadata: {labels: {app: db}}, spec: {containers: "
+        "[{name: db, image: 'db:v1', env: [{name: DB_PASSWORD, value: MARKER-4711-x}]}]}}}}"
     )
 
     class Logins(KubeMachine):
