@@ -21,6 +21,7 @@ from wavetank.cli import main
 from wavetank.core.traces.replay import replay
 from wavetank.core.traces.trace import Trace
 from wavetank.core.traces.trace_file import dump_trace, load_trace, read_trace
+from wavetank.manifests.fixes.diffs import secret_lines
 from wavetank.model.api.config import ConfigMap, Secret
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.cluster.clients import Call
@@ -128,6 +129,11 @@ def test_no_file_of_check_has_a_password(capsys):
     assert traces and all(replay(each).drifted is None for each in traces)
     subprocess.run(["patch", "-p0", "-i", "out/fixes.patch"], check=True)
     assert 'and Zq"12\n        lifecycle:' in Path("app.yaml").read_text()
+
+
+def test_the_context_of_a_patch_has_no_password_from_a_comment():
+    text = "kind: Pod\nenv:\n# - name: DB_PASSWORD\n#   value: Zq1\na: b  # --token=Zq2\n# a note\n"
+    assert secret_lines(text, []) == {3, 4}
 
 
 def test_a_password_changes_no_verdict(capsys):

@@ -12,7 +12,7 @@ from collections.abc import Collection, Iterator, Sequence
 from itertools import takewhile
 from typing import Any, NamedTuple
 
-from wavetank.core.support.passwords import CREDENTIAL_KEY, map_passwords
+from wavetank.core.support.passwords import CREDENTIAL_KEY, map_passwords, replace_passwords
 from wavetank.core.support.safe_text import escape_commands, escape_output
 from wavetank.core.support.secret_annotations import REDACTED
 from wavetank.manifests.documents import Document
@@ -51,7 +51,8 @@ class _Change(NamedTuple):
 
 def secret_lines(text: str, documents: Sequence[Document]) -> set[int]:
     """Return the indexes of the lines that may hold a password or a Secret's values."""
-    lines, found = text.split("\n"), set[int]()
+    lines = text.split("\n")
+    found = _comments_with_passwords(lines)
     starts = [each.place.line - 1 for each in documents] + [len(lines)]
     for document, start, stop in zip(documents, starts, starts[1:], strict=False):
         hidden = map_passwords(document.item.plain(), lambda password: REDACTED)
@@ -64,6 +65,15 @@ def secret_lines(text: str, documents: Sequence[Document]) -> set[int]:
         shares_line = re.match(r"[^{]*\}", "".join(lines[stop : stop + 1])) is not None
         found.update(range(start, stop + shares_line), _value_lines(document.item))
     return {index for index in found if not _LINE_WITHOUT_VALUE.fullmatch(lines[index])}
+
+
+def _comments_with_passwords(lines: Sequence[str]) -> set[int]:
+    """Return the indexes of the lines whose comment has a password, such as a disabled variable."""
+    comments = [each.partition("#")[2] for each in lines]
+    hidden = replace_passwords(
+        "\n".join(comments), lambda password: re.sub(".+", REDACTED, password)
+    )
+    return {index for index, each in enumerate(hidden.split("\n")) if each != comments[index]}
 
 
 def _password_lines(item: LocatedValue, hidden: Any, lines: Sequence[str]) -> Iterator[int]:
