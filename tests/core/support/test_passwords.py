@@ -1,11 +1,12 @@
 """The rule finds passwords as people write them, and leaves other settings alone."""
 
 import json
+from base64 import b64encode
 
 import pytest
 
 from wavetank.core.support.passwords import map_passwords, passwords_in
-from wavetank.core.support.secret_texts import hide_in_message, register_passwords
+from wavetank.core.support.secret_texts import hide_in_message, may_stand_for, register_passwords
 
 
 def hidden(data):
@@ -47,11 +48,71 @@ def hidden(data):
         ("EnvVar(name='DB_PASSWORD', value='{}')", "abc"),
         ('sends ["--password","{}","--port"]', "abc"),
         ("-----BEGIN PRIVATE KEY-----\n{}\n-----END PRIVATE KEY-----", "bWFkZQ\ndXA"),
+        ("PRIVATE KEY-----\n{}\n-----END PRIVATE KEY-----\na: 1\n-----BEGIN\n-----END", "bWFkZQ"),
+        ("module.exports = {{auth: {{password: '{}'}}}}", "abc"),
+        ('settings = {{"auth": {{"password": "{}"}}}}', "abc"),
+        ("secret: {{name: db}}\nauth: 'password: {}'", "abc"),
+        ("smtp://me@shop.example:{}@mail:587", "abc"),
+        ("jdbc:oracle:thin:app/{}@db:1521/shop", "abc"),
+        ("db.password=${{DB_PASSWORD:{}}}", "abc"),
+        ("PW=${{PW:-{}}} run", "abc"),
+        ('password\t= """{}"""', "a b"),
+        ("requirepass {}\r\n", "abc"),
+        ("sentinel auth-pass main {}\n", "abc"),
+        ("[OUTPUT]\n  HTTP_Passwd {}\n", "abc"),
+        ("proxy_pass backend;\nproxy_set_header X-Api-Key {};\n", "abc"),
+        ("CREATE USER app WITH PASSWORD '{}';", "it''s"),
+        ("CREATE USER app IDENTIFIED BY '{}';", "abc"),
+        ("define('DB_PASSWORD', '{}');", "abc"),
+        ("$db['password'] = '{}';", "abc"),
+        ('<add key="DbPassword" value="{}"/>', "abc"),
+        ("<password><![CDATA[{}]]></password>", "abc"),
+        ("RABBITMQ_ERLANG_COOKIE={}", "abc"),
+        ("run --password \\\n  {}", "abc"),
+        ("run \\\n  --password={} \\\n  --port=1", "abc"),
+        ("mysql -h db \\\n  -p{}", "abc"),
     ],
 )
 def test_only_the_password_in_a_text_is_replaced(form, password):
     assert hidden(form.format(password)) == form.format("redacted_1")
     assert not passwords_in(form.format("redacted_1"))
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "redis-cli -h cache -a {} ping",
+        "mysqladmin ping -uroot -p{}",
+        "mongosh -u app -p {} --quiet",
+        "sqlcmd -U sa -P {}",
+        "curl -u admin:{} http://web",
+    ],
+)
+def test_a_command_has_its_password_also_as_a_list(command):
+    def places(password):
+        return {"args": [command.format(password)], "command": command.format(password).split()}
+
+    assert hidden(places("abc")) == places("redacted_1")
+
+
+def test_any_file_of_a_config_map_is_searched():
+    def places(text):
+        return {"data": {"rule": text}, "binaryData": {"a.ini": b64encode(text.encode()).decode()}}
+
+    assert hidden(places("password=abc")) == places("password=redacted_1")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("part", ["key=", "curl a ", '"a:b",', " ", "PRIVATE KEY----- a\n"])
+def test_a_long_text_takes_no_quadratic_time(part):
+    """Quadratic time would be minutes."""
+    assert not passwords_in("key: a" + part * 40_000 + "b")
+
+
+def test_many_placeholders_take_no_exponential_time():
+    saved = "a=redacted_1," * 50 + "end"
+    assert may_stand_for(saved, "a=x,y," * 50 + "end")
+    assert not may_stand_for(saved, "a=x," * 100 + "other")
 
 
 @pytest.mark.parametrize(
@@ -92,6 +153,8 @@ def test_references_and_labels_stay():
         "env": [{"name": "PASSWORD", "valueFrom": {"secretKeyRef": {"name": "a", "key": "b"}}}],
         "spec": {"secret": "db", "secretKey": "password", "automountServiceAccountToken": False},
         "args": ["--no-password", "--port", "80", "--password-file", "pw.txt"],
+        "command": ["mongo-express", "-p", "8081"],
+        "message": "token expired",
     }
     assert hidden(data) == data
 

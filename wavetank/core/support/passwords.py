@@ -8,8 +8,9 @@ from __future__ import annotations
 import json
 import re
 from base64 import b64decode, b64encode
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import suppress
+from functools import partial
 from typing import Any
 from urllib.parse import unquote_plus
 
@@ -18,14 +19,14 @@ from wavetank.core.support.secret_annotations import LABEL_FIELDS, REDACTED
 Replace = Callable[[str], str | None]
 """Returns the placeholder for a password, or None to keep the password."""
 
-_HINT = r"pass|pw|secret|token|cred|auth|key|salt|dsn|\bpin\b"
+_HINT = r"pass|pw|secret|token|cred|auth|key|salt|dsn|\bpin\b|erlang.?cookie"
 _PASSWORD_WORD = (
     r"pass(?:word|wd|phrase)|(?<!by)(?<!com)(?<!proxy_)(?<!cgi_)(?<!sgi_)(?<!grpc_)pass|pwd?"
     r"|token|api[_.-]?key|client[_.-]?secret"
 )
 
 CREDENTIAL_KEY = (
-    rf"(?<![\w-])(?!existing)[\w-]{{0,40}}?(?:{_PASSWORD_WORD}|masterauth"
+    rf"(?<![\w-])(?!existing)[\w-]{{0,40}}?(?:{_PASSWORD_WORD}|masterauth|erlang.?cookie"
     r"|(?<!pull)(?<!pull[_-])(?<!tls)(?<!tls[_-])secret|credentials?"
     r"|(?:access|private|secret|encryption|signing|license|master)[_.-]?key)"
 )
@@ -49,37 +50,65 @@ _PLACEHOLDER = re.compile(rf'{REDACTED}(?:[_-]\d+)?!?\s*|\{{"{REDACTED}":.*')
 _FIELDS_WITHOUT_PASSWORDS = LABEL_FIELDS | {"description", "expression", "pattern", "rule"}
 
 _NAME = rf"(?<![\w.-])(?P<name>(?=[\w.-]{{0,60}}?(?i:{_HINT}))[\w.-]++)"
-_NEXT_SETTING = r"""[;&,][\w ]{1,30}=|&&|["'][,\]})]| +(?:#|--?\w|[\w.]+=)"""
+_NEXT_SETTING = r"""[;&,][\w ]{1,30}=|&&|["'][,\]})]|(?<! ) ++(?:#|--?\w|[\w.]+=|\\\n)"""
+_NOT_NESTED = r"""(?![{\[]++\\?["']?[\w.-]++\\?["']?[:=])"""
 _QUOTED = (
-    r"""(?:"(?P<double>(?:[^"\\\n]|\\.)*)"|\\"(?P<escaped>.*?)\\"|'(?P<single>(?:[^'\n]|'')*)')"""
+    r"""(?:(?:""(?="))?"(?P<double>(?:[^"\\\n]|\\.)*+)"|\\"(?P<escaped>.*?)\\"|"""
+    r"""'(?P<single>(?:[^'\n]|'')*+)')"""
 )
-_WORD = rf"""(?:{_QUOTED}|(?P<plain>(?:(?!{_NEXT_SETTING})\S)+(?<![;,"'\]}})])))"""
-_LINE = rf"(?:{_QUOTED}|(?P<plain>(?:(?!{_NEXT_SETTING}).)+(?<![\s;,])))"
-_INLINE_SETTING = rf"""{_NAME}\\?["']?(?:=(?![=>])| +=>? +| *:(?: +|(?=["'\\]))){_WORD}"""
+_WORD = rf"""(?:{_QUOTED}|{_NOT_NESTED}(?P<plain>(?:(?!{_NEXT_SETTING})\S)+(?<![;,"'\]}})])))"""
+_LINE = rf"(?:{_QUOTED}|{_NOT_NESTED}(?P<plain>(?:(?!{_NEXT_SETTING}).)+(?<![\s;,])))"
+_INLINE_SETTING = rf"""{_NAME}\\?["']?\]?(?:=(?![=>])| +=>? +| *:(?: +|(?=["'\\]))){_WORD}"""
+
+_NEXT_ARGUMENT = "\x1f"
+"""Joins a list of arguments. Regular expressions take this control character for white space."""
+_GAP = rf"(?:[ {_NEXT_ARGUMENT}]|\\\n)++"
+_ARGUMENTS = rf"(?:\\\n|[^\n;|&]){{0,300}}?[ {_NEXT_ARGUMENT}]"
+_COMMAND_FORMS = (
+    rf"\b(?:mysql|mariadb){_ARGUMENTS}-p{_WORD}",
+    rf"\b(?:redis|valkey)-cli{_ARGUMENTS}-a{_GAP}{_WORD}",
+    rf"\b(?:mongo(?:sh|dump|restore)?|sshpass)(?=\s){_ARGUMENTS}-p{_GAP}(?!-){_WORD}",
+    rf"\bsqlcmd{_ARGUMENTS}-P{_GAP}{_WORD}",
+    rf"""\bcurl{_ARGUMENTS}(?:-u|--user){_GAP}["']?[\w.@-]+:{_WORD}""",
+)
+"""Options that have a password only for these programs."""
+
 _FORMS = (
-    r"(?s)PRIVATE KEY-----\s*(?P<plain>.+?)\s*-----END",
-    # URLs, and the data source names of Go's MySQL driver.
-    r'://[^/\s:@"]*:(?!\d+[/,?])(?P<plain>(?:(?!://)[^\s@"])+(?:@[^\s@",?]*)*)@',
+    r"PRIVATE KEY-----\s*+(?P<plain>(?:\s*+(?!-----)\S)++)\s*-----END",
+    # URLs, and the data source names of Go's MySQL driver and of Oracle.
+    r'://(?:[^/\s:@",]+@(?=[^/\s:@",]+:[^/\s@",]+@))?[^/\s:@"]*:(?!\d+[/,?])'
+    r'(?P<plain>(?:(?!://)[^\s@"])+(?:@[^\s@",?]*)*)@',
     r"://(?P<plain>[\w-]{20,})@",
-    r"""(?<![^\s"'=])\w+:(?P<plain>\S+)@tcp\(""",
-    # A variable, as YAML, JSON or Python writes it.
-    rf"""name["']?[:=] ?["']?{_NAME}["']?,?\s*["']?value["']?[:=] ?{_WORD}""",
+    r"""(?<![^\s"'=])\w+:(?P<plain>\S{1,200})@tcp\(""",
+    r"jdbc:oracle:\w+:\w+/(?P<plain>[^\s@]{1,200})@",
+    # A variable, as YAML, JSON, XML, Python or PHP writes it, and its default in a reference.
+    rf"""(?:name|key)["']?[:=] ?["']?{_NAME}["']?,?\s*["']?value["']?[:=] ?{_WORD}""",
+    rf"""define\( *["']{_NAME}["'], *{_QUOTED}""",
+    rf"\$\{{{_NAME}:-?+(?![?+])(?P<plain>[^{{}}\n]+)}}",
     # A line of a configuration file, or a whole argument. A shell's variable is in upper case.
     rf"(?m)^(?P<indent> *){_NAME}: +[|>][+-]?\n\s*(?P<plain>.+(?:\n(?P=indent) .*)*)",
-    rf"(?m)^[ \t]*(?:- )?{_NAME}(?:: +| += *|(?<=[a-z])= *){_LINE}",
-    rf"(?m)^[ \t]*(?:requirepass|masterauth|password) +{_WORD};?$",
+    rf"(?m)^[ \t]*(?:- )?{_NAME}(?:: +|[ \t]+=[ \t]*|(?<=[a-z])= *){_LINE}",
+    # The same without "=" or ":". A name such as "token" may also start a sentence.
+    r"(?m)^[ \t]*(?:\w+_header +)?(?=\w+[_-]|requirepass|masterauth|password)"
+    rf"{_NAME}[ \t]+(?![=:]){_WORD};?\r?$",
+    rf"\bsentinel auth-pass +\S+ +{_WORD}",
     # A setting within a line.
     rf"(?<=\w;){_NAME}=(?P<plain>[^;\n\"']+)(?=;)",
     _INLINE_SETTING,
-    rf"""(?=-){_NAME}(?: +|["'], ?(?=["']))(?!["']?-){_WORD}""",
-    rf"<{_NAME}>(?P<plain>[^<\n]+)</",
-    # Common commands and headers.
-    rf"\b(?:(?:mysql|mariadb)[^\n;|&]*? -p|redis-cli[^\n;|&]*? -a +){_WORD}",
-    rf"""\bcurl[^\n;|&]*? (?:-u|--user) +["']?[\w.@-]+:{_WORD}""",
+    rf"""(?=-){_NAME}(?:{_GAP}|["'], ?(?=["']))(?!["']?-){_WORD}""",
+    rf"<{_NAME}>(?:<!\[CDATA\[)?(?P<plain>[^<\n]+?)(?:]]>)?</",
+    # Commands, SQL and headers.
+    *_COMMAND_FORMS,
+    r"\b(?:PASSWORD|with password|(?i:identified (?:with \w+ )?by)) +'(?P<single>(?:[^'\n]|'')++)'",
     r"\b(?:Bearer|Basic) (?P<plain>(?![A-Za-z][a-z-]+\.?(?!\S))[\w.~+/=-]{8,})",
 )
-"""Where a text has a password. The last group has it, unless a ``name`` is not a credential's."""
-_MAY_HAVE_PASSWORD = re.compile(rf"(?i){_HINT}|@|mysql|mariadb|redis-cli|curl|Bearer|Basic")
+"""Where a text has a password. The last group has it, unless a ``name`` is not a credential's.
+
+A text can be a line of a megabyte, so a part that may run to its end and then fail has a limit.
+"""
+_MAY_HAVE_PASSWORD = re.compile(
+    rf"(?i){_HINT}|@|mysql|mariadb|-cli|mongo|sqlcmd|curl|identified|Bearer|Basic"
+)
 
 
 def _is_password(name: str, value: str, names: re.Pattern[str] = _SETTING_NAME) -> bool:
@@ -91,20 +120,20 @@ def _is_password(name: str, value: str, names: re.Pattern[str] = _SETTING_NAME) 
     return bool(names.search(name) or (names is _SETTING_NAME and _GENERATED.fullmatch(value)))
 
 
-def replace_passwords(text: str, replace: Replace) -> str:
+def replace_passwords(text: str, replace: Replace, forms: Sequence[str] = _FORMS) -> str:
     """Replace the passwords in the URLs, settings and options of a text."""
 
-    def replace_value(found: re.Match[str]) -> str:
+    def replace_value(found: re.Match[str], is_nested: bool = False) -> str:
         start, stop = found.span(found.lastindex or 0)
         value = found.string[start:stop]
         if _is_password(found.groupdict().get("name", "password"), value):
             value = replace(value) or value
-        elif "=" in value:  # as in --auth-options=password=x
-            value = re.sub(_INLINE_SETTING, replace_value, value)
+        elif not is_nested:  # as in --auth-options=password=x
+            value = re.sub(_INLINE_SETTING, partial(replace_value, is_nested=True), value)
         return found.string[found.start() : start] + value + found.string[stop : found.end()]
 
     if _MAY_HAVE_PASSWORD.search(text):
-        for form in _FORMS:
+        for form in forms:
             text = re.sub(form, replace_value, text)
     return text
 
@@ -117,8 +146,10 @@ def map_passwords(data: Any, replace: Replace, name: str = "", is_setting: bool 
     if isinstance(data, dict):
         if name in _FIELDS_WITHOUT_PASSWORDS:
             return data
-        if data.get("kind") == "Secret" and isinstance(values := data.get("data"), dict):
-            return data | {"data": {k: _map_base64(e, replace, k) for k, e in values.items()}}
+        if name == "binaryData":
+            return {key: _map_base64(each, replace, str(key)) for key, each in data.items()}
+        if data.get("kind") == "Secret" and isinstance(data.get("data"), dict):
+            return data | {"data": map_passwords(data["data"], replace, "binaryData")}
         is_setting |= name in ("data", "stringData", "env")
         return {
             key: map_passwords(each, replace, _name_of_value(data), True)
@@ -127,13 +158,14 @@ def map_passwords(data: Any, replace: Replace, name: str = "", is_setting: bool 
             for key, each in data.items()
         }
     if isinstance(data, list):
+        data = _map_command(data, replace)
         return [
             map_passwords(each, replace, previous, True)
             if _is_option(previous) and not _is_option(each)
             else map_passwords(each, replace, name, is_setting and name != "env")
             for previous, each in zip(["", *data], data, strict=False)
         ]
-    if not isinstance(data, str | int) or name in _FIELDS_WITHOUT_PASSWORDS:
+    if not isinstance(data, str | int) or (name in _FIELDS_WITHOUT_PASSWORDS and not is_setting):
         return data
     text = str(data).strip()
     if _is_password(name, text, _SETTING_NAME if is_setting else _FIELD_NAME):
@@ -143,6 +175,15 @@ def map_passwords(data: Any, replace: Replace, name: str = "", is_setting: bool 
         return data
     embedded = map_embedded_json(data, lambda each: map_passwords(each, replace, "", is_setting))
     return replace_passwords(data, replace) if embedded is None else embedded
+
+
+def _map_command(arguments: list[Any], replace: Replace) -> list[Any]:
+    """Replace the passwords in a list such as ``[redis-cli, -a, x]``."""
+    if not all(isinstance(e, str) for e in arguments):
+        return arguments
+    line = replace_passwords(_NEXT_ARGUMENT.join(arguments), replace, _COMMAND_FORMS)
+    hidden = line.split(_NEXT_ARGUMENT)
+    return hidden if len(hidden) == len(arguments) else arguments
 
 
 def _map_base64(value: Any, replace: Replace, name: str) -> Any:

@@ -137,7 +137,10 @@ def _hide_end_of_value(text: str) -> str:
 
 def may_stand_for(saved: str, real: str) -> bool:
     """Return whether two texts are equal, apart from the placeholders in the first."""
-    pattern = ".+?".join(map(re.escape, _PLACEHOLDER.split(saved)))
+    first, *others = map(re.escape, _PLACEHOLDER.split(saved))
+    # Atomic groups, or the time for a text that differs would be exponential.
+    middle = "".join(f"(?>.+?{each})" for each in others[:-1])
+    pattern = f"{first}{middle}.+{others[-1]}" if others else first
     return bool(re.fullmatch(pattern, real, re.DOTALL))
 
 
