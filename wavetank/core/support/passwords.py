@@ -8,9 +8,9 @@ from __future__ import annotations
 import json
 import re
 from base64 import b64decode, b64encode
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from contextlib import suppress
-from functools import partial
+from functools import lru_cache, partial
 from typing import Any
 from urllib.parse import unquote_plus
 
@@ -120,22 +120,30 @@ def _is_password(name: str, value: str, names: re.Pattern[str] = _SETTING_NAME) 
     return bool(names.search(name) or (names is _SETTING_NAME and _GENERATED.fullmatch(value)))
 
 
-def replace_passwords(text: str, replace: Replace, forms: Sequence[str] = _FORMS) -> str:
+def replace_passwords(text: str, replace: Replace, forms: tuple[str, ...] = _FORMS) -> str:
     """Replace the passwords in the URLs, settings and options of a text."""
-
-    def replace_value(found: re.Match[str], is_nested: bool = False) -> str:
-        start, stop = found.span(found.lastindex or 0)
-        value = found.string[start:stop]
-        if _is_password(found.groupdict().get("name", "password"), value):
-            value = replace(value) or value
-        elif not is_nested:  # as in --auth-options=password=x
-            value = re.sub(_INLINE_SETTING, partial(replace_value, is_nested=True), value)
-        return found.string[found.start() : start] + value + found.string[stop : found.end()]
-
-    if _MAY_HAVE_PASSWORD.search(text):
-        for form in forms:
-            text = re.sub(form, replace_value, text)
+    for form in _forms_with_passwords(text, forms):
+        text = re.sub(form, partial(_replace_value, replace), text)
     return text
+
+
+@lru_cache(maxsize=4096)
+def _forms_with_passwords(text: str, forms: tuple[str, ...]) -> tuple[str, ...]:
+    """Cached, because each trace has the same large files of ConfigMaps."""
+    if not _MAY_HAVE_PASSWORD.search(text):
+        return ()
+    hide = partial(_replace_value, lambda password: REDACTED)
+    return tuple(form for form in forms if re.sub(form, hide, text) != text)
+
+
+def _replace_value(replace: Replace, found: re.Match[str], is_nested: bool = False) -> str:
+    start, stop = found.span(found.lastindex or 0)
+    value = found.string[start:stop]
+    if _is_password(found.groupdict().get("name", "password"), value):
+        value = replace(value) or value
+    elif not is_nested:  # as in --auth-options=password=x
+        value = re.sub(_INLINE_SETTING, partial(_replace_value, replace, is_nested=True), value)
+    return found.string[found.start() : start] + value + found.string[stop : found.end()]
 
 
 def map_passwords(data: Any, replace: Replace, name: str = "", is_setting: bool = False) -> Any:
