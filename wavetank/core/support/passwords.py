@@ -151,9 +151,9 @@ def map_passwords(data: Any, replace: Replace, name: str = "", is_setting: bool 
 
     With ``is_setting``, the application chose that name, as it does for a variable.
     """
+    if name in _FIELDS_WITHOUT_PASSWORDS and not (is_setting and isinstance(data, str)):
+        return data
     if isinstance(data, dict):
-        if name in _FIELDS_WITHOUT_PASSWORDS:
-            return data
         if name == "binaryData":
             return {key: _map_base64(each, replace, str(key)) for key, each in data.items()}
         if data.get("kind") == "Secret" and isinstance(data.get("data"), dict):
@@ -170,10 +170,10 @@ def map_passwords(data: Any, replace: Replace, name: str = "", is_setting: bool 
         return [
             map_passwords(each, replace, previous, True)
             if _is_option(previous) and not _is_option(each)
-            else map_passwords(each, replace, name, is_setting and name != "env")
+            else map_passwords(each, replace, "" if isinstance(each, dict) else name, is_setting)
             for previous, each in zip(["", *data], data, strict=False)
         ]
-    if not isinstance(data, str | int) or (name in _FIELDS_WITHOUT_PASSWORDS and not is_setting):
+    if not isinstance(data, str | int):
         return data
     text = str(data).strip()
     if _is_password(name, text, _SETTING_NAME if is_setting else _FIELD_NAME):
