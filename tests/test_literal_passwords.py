@@ -136,6 +136,17 @@ def test_the_context_of_a_patch_has_no_password_from_a_comment():
     assert secret_lines(text, []) == {3, 4}
 
 
+def test_a_rejected_upgrade_does_not_quote_the_changed_password(capsys):
+    job = """{apiVersion: batch/v1, kind: Job, metadata: {name: migrate}, spec: {template: {spec: {
+      restartPolicy: Never, containers: [{name: a, image: a, env: [{name: PW, value: Zq1}]}]}}}}"""
+    Path("old.yaml").write_text(job)
+    Path("app.yaml").write_text(job.replace("Zq1", "Zq2"))
+    main(["check", "app.yaml", "--from=old.yaml", "--quick", "--no-save"])
+    output = "".join(capsys.readouterr())
+    assert "env[0].value changes from 'redacted_1' to 'redacted_2'" in output
+    assert_no_password(output)
+
+
 def test_a_password_changes_no_verdict(capsys):
     def verdicts():
         code = main(["check", "app.yaml", *QUICK, "--no-patch", "--format=json"])

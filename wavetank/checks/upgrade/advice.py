@@ -31,6 +31,7 @@ from wavetank.checks.upgrade.plan import (
 )
 from wavetank.checks.upgrade.stale_environment import check_stale_environment
 from wavetank.core.support.differences import Difference, find_differences, pair_json_children
+from wavetank.core.support.passwords import number_passwords
 from wavetank.invariants.statements import (
     FailureReason,
     facts_of,
@@ -119,20 +120,11 @@ def explain_rejection(upgrade: Upgrade, change: ObjectChange, evidence: str) -> 
             paths = [f"spec.{name}" for name in _IMMUTABLE_STATEFUL_SET_FIELDS]
         elif entry.obj.kind == "PersistentVolumeClaim":
             paths = [f"spec.{name}" for name in new["spec"]]
-        differences = [
-            each
-            for field_path in paths
-            for each in find_differences(
-                field_path,
-                _value_at_path(old, field_path),
-                _value_at_path(new, field_path),
-                _split_into_subfields,
-            )
-        ]
+        differences = _differences_at(paths, old, new)
         if entry.obj.kind not in ("Secret", "ConfigMap"):
             explanation += [
                 f"{field_path} changes from {_format_field_value(a)} to {_format_field_value(b)}"
-                for field_path, a, b in differences[:3]
+                for field_path, a, b in _differences_at(paths, *number_passwords([old, new]))[:3]
             ]
         if differences:
             fields = [*(each[0] for each in differences), *(e for e in fields if e != path)]
@@ -192,6 +184,16 @@ def _immutable_field_fixes(
             (*edits, Edit(name, "spec.template.metadata.labels", labels)),
         )
     yield Fix("delete the object before the upgrade, or give it a new name")
+
+
+def _differences_at(paths: Sequence[str], old: Any, new: Any) -> list[Difference]:
+    return [
+        each
+        for path in paths
+        for each in find_differences(
+            path, _value_at_path(old, path), _value_at_path(new, path), _split_into_subfields
+        )
+    ]
 
 
 def _value_at_path(data: Any, path: str) -> Any:

@@ -185,6 +185,12 @@ def map_passwords(data: Any, replace: Replace, name: str = "", is_setting: bool 
     return replace_passwords(data, replace) if embedded is None else embedded
 
 
+def number_passwords(data: Any) -> Any:
+    """Return JSON data with numbered placeholders, so that different passwords still differ."""
+    numbers: dict[str, int] = {}
+    return map_passwords(data, lambda e: f"{REDACTED}_{numbers.setdefault(e, len(numbers) + 1)}")
+
+
 def _map_command(arguments: list[Any], replace: Replace) -> list[Any]:
     """Replace the passwords in a list such as ``[redis-cli, -a, x]``."""
     if not all(isinstance(e, str) for e in arguments):
