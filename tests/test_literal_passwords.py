@@ -18,6 +18,7 @@ from tests.core.traces.test_secret_copies import DATABASE, pods_after, trace_of
 from tests.support.apart import run_pytest_in_fork
 from wavetank import KubeConfig
 from wavetank.cli import main
+from wavetank.core.support.secret_texts import register_passwords
 from wavetank.core.traces.replay import replay
 from wavetank.core.traces.trace import Trace
 from wavetank.core.traces.trace_file import dump_trace, load_trace, read_trace
@@ -32,9 +33,11 @@ from wavetank.programs.operators.plan import (
     attach_plan,
     plan_from_trace,
 )
+from wavetank.programs.operators.request_text import changed_fields
 from wavetank.programs.serve.cluster import empty_cluster_config
 from wavetank.programs.serve.recorded_session import client_requests_in, describe_divergence
 from wavetank.programs.serve.session import Session
+from wavetank.report.model_views.objects import describe_changes
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("no_margins")]
 
@@ -145,6 +148,17 @@ def test_a_rejected_upgrade_does_not_quote_the_changed_password(capsys):
     output = "".join(capsys.readouterr())
     assert "env[0].value changes from 'redacted_1' to 'redacted_2'" in output
     assert_no_password(output)
+
+
+def test_the_description_of_an_update_has_no_password():
+    old, new = (
+        ConfigMap(ObjectMeta("a", "default"), data=FrozenMap({"password": each}))
+        for each in ("Zq1", "Zq2")
+    )
+    register_passwords("password=Zq1")
+    assert describe_changes(old, new) == "data.password: redacted_1 → redacted_2"
+    changes = changed_fields(old, new, hide_passwords=True)
+    assert changes == [("data.password", "redacted_1", "redacted_2")]
 
 
 def test_a_password_changes_no_verdict(capsys):

@@ -194,8 +194,9 @@ class RunRecords:
                 is_effect = not is_kopf_bookkeeping(
                     [c for c in changes if c[0] != "metadata.finalizers"]
                 )
-                values = self.conceal([new for _, _, new in changes])
-                shown = [(path, old, e) for (path, old, _), e in zip(changes, values, strict=True)]
+                hidden = changed_fields(event.before, event.obj, hide_passwords=True)
+                values = self.conceal([new for _, _, new in hidden])
+                shown = [(path, old, e) for (path, old, _), e in zip(hidden, values, strict=True)]
                 description = describe_changes(event.kind, shown)
                 if update := timestamp_update(event.uid, changes, self.operator_clock()):
                     description = attach_facts(description, details=update)

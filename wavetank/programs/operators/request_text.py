@@ -7,6 +7,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
 from wavetank.core.support.differences import find_differences
+from wavetank.core.support.passwords import number_passwords
 from wavetank.invariants.plurals import first_items
 from wavetank.invariants.served.final_state import is_timestamp
 from wavetank.model.api.json_text import parse_json_object, to_canonical_json
@@ -154,9 +155,13 @@ def _name_from_body(request: IncomingRequest) -> str:
     return str(meta.get("name") or (f"{stem}*" if stem else ""))
 
 
-def changed_fields(before: Any, after: Any) -> list[tuple[str, Any, Any]]:
+def changed_fields(
+    before: Any, after: Any, *, hide_passwords: bool = False
+) -> list[tuple[str, Any, Any]]:
     """Return the path, the old value and the new value of each field that an update changed."""
-    changes = find_differences("", encode_object(before), encode_object(after))
+    versions = [encode_object(before), encode_object(after)]
+    old, new = number_passwords(versions) if hide_passwords else versions
+    changes = find_differences("", old, new)
     return [each for each in changes if not each[0].startswith(_SERVER_MANAGED_FIELDS)]
 
 

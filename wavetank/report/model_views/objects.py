@@ -10,6 +10,8 @@ from typing import Any
 
 from wavetank.core.scene import Fact
 from wavetank.core.support.differences import Difference, find_differences, pair_json_children
+from wavetank.core.support.passwords import number_passwords
+from wavetank.core.support.secret_texts import LITERAL_PASSWORDS
 from wavetank.invariants.plurals import format_count
 from wavetank.model.api.batch import Job
 from wavetank.model.api.meta import key_of
@@ -104,9 +106,11 @@ _LIST_MERGE_KEYS = ("type", "name", "key")
 
 def describe_changes(before: Any, after: Any) -> str:
     """Describe the fields that differ between two versions: ``spec.replicas: 3 → 2``."""
+    versions = [manifest_of(before), manifest_of(after)]
+    old, new = number_passwords(versions) if LITERAL_PASSWORDS else versions
     # Each change is (path, old, new). List items, annotations and status fields come last.
     changes = sorted(
-        find_differences("", manifest_of(before), manifest_of(after), _pair_children),
+        find_differences("", old, new, _pair_children),
         key=lambda each: (
             each[0].startswith("status"),
             each[0].startswith("metadata.annotations"),
