@@ -165,3 +165,10 @@ def test_a_word_or_a_name_is_hidden_only_after_its_setting(password):
     register_passwords({"name": "orders-db", "args": [f"--password={password}"]})
     shown = hide_in_message(f"{password} has --password={password} now")
     assert shown == f"{password} has --password=redacted now"
+
+
+@pytest.mark.parametrize("field", ["env[0].value", "spec.args[1]", "spec.adminPassword"])
+def test_a_word_is_hidden_as_the_value_of_a_field_that_can_have_a_password(field):
+    register_passwords({"args": ["--password=admin"]})
+    shown = hide_in_message(f"'admin': {field} is 'other' instead of 'admin'")
+    assert shown == f"'admin': {field} is 'other' instead of 'redacted'"

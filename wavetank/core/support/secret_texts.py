@@ -14,7 +14,12 @@ from collections.abc import Callable, Collection, Iterator, Mapping
 from typing import Any
 from urllib.parse import quote, quote_plus
 
-from wavetank.core.support.passwords import decode_base64, passwords_in, replace_passwords
+from wavetank.core.support.passwords import (
+    CREDENTIAL_KEY,
+    decode_base64,
+    passwords_in,
+    replace_passwords,
+)
 from wavetank.core.support.secret_annotations import LABEL_FIELDS, MIN_SEARCHED_LENGTH, REDACTED
 
 BASE64 = re.compile(r"[A-Za-z0-9+/]{8,}={0,2}")
@@ -23,6 +28,9 @@ _NAME_FIELD = re.compile(r"(?i)(?:name|namespace|image|secret|ref)$|^key$")
 _LINE_START = re.compile(r"\n\s+")
 _ELLIPSIS = re.compile(r"( ?\.\.\.|…)")
 _PLACEHOLDER = re.compile(rf"{REDACTED}(?:_\d+)?")
+_AFTER_FIELD_PATH = re.compile(rf"(?i)(?:]\.value|\.(?:args|command)\[\d+]|\.{CREDENTIAL_KEY}) .*")
+"""Matches the rest of a line such as ``env[0].value is 'a' instead of 'b'``."""
+_QUOTED_VALUE = re.compile(r"""(?<= ['"])[^'"]+(?=['"])""")
 
 _IDENTIFYING_KEYS = ("stable_id", "trigger")
 """Their values must match an acceptance. They name a port, a field or a host, and no credential."""
@@ -77,6 +85,11 @@ def _names_in(data: Any, field: str = "") -> Iterator[str]:
 def _hide_literal_passwords(text: str) -> str:
     if not LITERAL_PASSWORDS:
         return text
+
+    def hide_quoted(found: re.Match[str]) -> str:
+        return REDACTED if found[0] in LITERAL_PASSWORDS else found[0]
+
+    text = _AFTER_FIELD_PATH.sub(lambda rest: _QUOTED_VALUE.sub(hide_quoted, rest[0]), text)
     return replace_passwords(text, lambda each: REDACTED if each in LITERAL_PASSWORDS else None)
 
 

@@ -14,7 +14,9 @@ from typing import Any, Protocol
 from attrs import evolve, field, frozen
 
 from wavetank.core.support.errors import BadInput
+from wavetank.core.support.passwords import map_passwords
 from wavetank.core.support.round_robin import interleave
+from wavetank.core.support.secret_annotations import REDACTED
 from wavetank.invariants.own.exemptions import RETAINED_KINDS, RUN_ONCE_KINDS
 from wavetank.invariants.served.final_state import object_name
 from wavetank.model.api.custom_resources import CustomResource, CustomResourceDefinition
@@ -296,7 +298,8 @@ def _operations_for_resource(resource: CustomResource, config: KubeConfig) -> _O
 
     def operation(edit: SpecEdit) -> UserOperation:
         place = f"{edit.field} of {object_name(resource)}"
-        words = f"sets {place} to {to_canonical_json(edit.value)}"
+        shown = map_passwords(edit.value, lambda password: REDACTED, edit.field.rpartition(".")[2])
+        words = f"sets {place} to {to_canonical_json(shown)}"
         words = f"removes {place}" if edit.value is None else words
         body = to_canonical_json(edit.patch)
         return UserOperation(
