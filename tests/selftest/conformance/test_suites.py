@@ -74,7 +74,7 @@ def test_a_scheduler_log_is_compared_pod_by_pod(tmp_path: Path, capsys) -> None:
 
 @pytest.mark.slow
 def test_building_the_command_line_imports_no_suite() -> None:
-    code = "import sys, wavetank.cli as c; c.parser('conform'); print(*sys.modules)"
+    code = "import sys, wavetank.cli as c; c.build_parser('conform'); print(*sys.modules)"
     loaded = subprocess.check_output([sys.executable, "-c", code], text=True).split()
     modules = {
         f"wavetank.selftest.conformance.{each.partition(':')[0]}"
