@@ -5,7 +5,6 @@ from dataclasses import dataclass, field
 from functools import partial
 
 import pytest
-from hypothesis import assume
 from hypothesis import strategies as st
 from hypothesis.stateful import Bundle, consumes, initialize, multiple, precondition, rule
 
@@ -304,6 +303,8 @@ def test_a_call_that_needs_a_step_of_the_model_is_searched_after_that_step():
 
 @pytest.mark.parametrize("search", ["schedules", "faults inside rules"])
 def test_a_call_that_no_new_instance_repeats_is_undecided(search):
+    spent = []
+
     class Leaks(Quiet):
         tokens = Bundle("tokens")
 
@@ -311,14 +312,19 @@ def test_a_call_that_no_new_instance_repeats_is_undecided(search):
         def issue(self):
             return Tally()
 
+        @rule()
+        def wait(self):
+            pass
+
+        @precondition(lambda self: not spent)
         @procedure(token=tokens, lost_replies=True)
         def spend(self, token):
-            assume(not self._initialize_rules_to_run)  # only Hypothesis's own runs empty this
+            spent.append(token)
             if search == "schedules":
                 self.concurrently(self.write, self.write)
             self.write()
 
-    reason = f"undecided: the search of {search} cannot repeat a call of spend, .* an assume"
+    reason = f"undecided: the search of {search} cannot repeat a call of spend, .* precondition"
     with pytest.raises(BadInput, match=reason):
         run_test(Leaks, **RUNS)
 

@@ -8,25 +8,29 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
+from hypothesis.errors import FailedHealthCheck
+
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.secret_texts import hide_in_message
 from wavetank.stateful.execution.script_replay import why_last_call_is_not_made
 from wavetank.stateful.execution.scripts import MachineScript, RuleInvocation
-from wavetank.stateful.phases.shrinking import stop_hypothesis_shrinking
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine
 
 
+class CallNotRepeated(BadInput, FailedHealthCheck):
+    """Hypothesis reports a health check at once. It would repeat any other error, in vain."""
+
+
 def require_repeated_call(machine: ModelMachine[Any], script: MachineScript, search: str) -> None:
-    """Raise ``BadInput`` unless a new instance makes the call with which a run's steps end."""
+    """Raise ``CallNotRepeated`` unless a new instance makes the last call of a run's steps."""
     call = script.entries[-1]
     assert isinstance(call, RuleInvocation)
     if reason := why_last_call_is_not_made(machine, script):
-        stop_hypothesis_shrinking()
         problem = (
             f"{type(machine).__name__} is undecided: the search of {search} cannot repeat a call "
             f"of {call.rule}, because after the same steps {reason}; let rules and preconditions "
             "depend only on the machine, and create its state in __init__"
         )
-        raise BadInput(hide_in_message(problem))
+        raise CallNotRepeated(hide_in_message(problem))
