@@ -312,10 +312,6 @@ def test_a_call_that_no_new_instance_repeats_is_undecided(search):
         def issue(self):
             return Tally()
 
-        @rule()
-        def wait(self):
-            pass
-
         @precondition(lambda self: not spent)
         @procedure(token=tokens, lost_replies=True)
         def spend(self, token):
