@@ -19,7 +19,6 @@ from wavetank.search.lineage.search import LineageSearch
 from wavetank.stateful.execution.script_replay import new_machine_of_class
 from wavetank.stateful.phases.context import MachineTest, running
 from wavetank.stateful.phases.timelines import MachineClient
-from wavetank.stateful.runner import _run_phase
 
 LINEAGE_STEPS = 5000
 
@@ -42,7 +41,7 @@ def main(order, disturbances, pattern=""):
         name = f"{claim.machine.__module__}.{claim.name}"
         if claim.disturbances == int(disturbances) and re.search(pattern, name):
             with running(MachineTest(claim.machine)) as test:
-                _run_phase(test, claim.machine.TestCase.settings, measure, claim, order)
+                test.run_phase(claim.machine.TestCase.settings, measure, claim, order)
 
 
 if __name__ == "__main__":

@@ -26,7 +26,6 @@ from wavetank.stateful import KubeMachine, WeakPassWarning, operations_finish
 from wavetank.stateful.execution.script_replay import new_template_machine
 from wavetank.stateful.phases.context import MachineTest, running
 from wavetank.stateful.phases.timelines import MachineClient
-from wavetank.stateful.runner import _run_phase
 
 
 def with_service(text):
@@ -82,7 +81,7 @@ def fails(machine, answer):
 
     machine.timeline_jobs = 1
     with running(MachineTest(machine)) as test:
-        return _run_phase(test, wanted, search)
+        return test.run_phase(wanted, search)
 
 
 def without_allowances(path):

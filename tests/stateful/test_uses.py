@@ -265,7 +265,7 @@ class Reads(TwoHosts):
 def test_a_use_in_a_forked_worker_widens_the_search(monkeypatch):
     monkeypatch.setattr("wavetank.stateful.phases.parallel_timelines.SECONDS_BEFORE_WORKERS", 0)
     monkeypatch.setattr("wavetank.stateful.workers.forks.why_not_fork", lambda: "")
-    monkeypatch.setattr("wavetank.stateful.runner.run_random_cases", lambda *_: None)
+    monkeypatch.setattr("wavetank.stateful.phases.hypothesis_runs._run_share", lambda *_: None)
     assert "a host's boot 180 s" in run_test(type("Forked", (Reads,), {"timeline_jobs": 2}))
 
 

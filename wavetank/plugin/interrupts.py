@@ -34,7 +34,7 @@ _INTERRUPTED_KEY = pytest.StashKey[bool]()
 
 
 def _is_machine(item: pytest.Item) -> bool:
-    return hasattr(getattr(item, "function", None), "wavetank_machine")
+    return hasattr(getattr(item, "cls", None), "wavetank_machine")
 
 
 def is_simulation_test(item: pytest.Item) -> bool:

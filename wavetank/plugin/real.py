@@ -40,7 +40,7 @@ def find_releases(config: pytest.Config) -> None:
 def use_real_components(item: Any) -> None:
     """Replace the test of a ``KubeMachine`` by its runs with real components."""
     release = item.config.stash.get(_RELEASES_KEY, {}).get("real")
-    machine = getattr(getattr(item, "obj", None), "wavetank_machine", None)
+    machine = getattr(getattr(item, "cls", None), "wavetank_machine", None)
     if release is None or machine is None:
         return
     from wavetank.stateful import KubeMachine

@@ -53,8 +53,7 @@ def collect_if_unused(module: pytest.Module, name: str, machine: type[Any]) -> p
     if line is None or _is_base_class(name, machine):
         return None
     for member in members.values():
-        test = getattr(member, "runTest", None) if isinstance(member, type) else None
-        if getattr(test, "wavetank_machine", None) is machine:
+        if isinstance(member, type) and getattr(member, "wavetank_machine", None) is machine:
             return None
     names = {each for each, value in members.items() if value is machine}
     if not names.union(_REFLECTION).isdisjoint(_used_names(tree)):

@@ -16,21 +16,24 @@ if TYPE_CHECKING:
     from wavetank.stateful.base import MachineClass
 
 
-def adapt_test_case(machine: MachineClass, case: Any) -> Any:
-    """Adapt the class that Hypothesis has made, unless it has returned an adapted one again."""
-    if "_defaults" not in vars(case):
+def new_test_case(machine: MachineClass, stock_case: Any) -> type:
+    """Return a subclass of the test case that Hypothesis has made for a machine."""
+    defaults = _default_settings(machine)
 
-        @wraps(case.runTest)  # with the marks by which Hypothesis's tools know their tests
-        def run_test(self: Any) -> None:
+    class TestCase(stock_case):  # type: ignore[misc]
+        wavetank_machine = machine
+        settings = _inherited_settings(stock_case) or defaults
+        _defaults = defaults
+
+        @wraps(stock_case.runTest)  # with the marks by which Hypothesis's tools know their tests
+        def runTest(self) -> None:  # noqa: N802
             from wavetank.stateful.runner import run_machine_test  # a replay needs no search
 
             run_machine_test(machine, for_machine(self.settings))
 
-        vars(run_test)["wavetank_machine"] = machine
-        case._defaults = _default_settings(machine)
-        case.settings = _inherited_settings(case) or case._defaults
-        case.runTest = run_test
-    return case
+    TestCase.__name__ = stock_case.__name__
+    TestCase.__qualname__ = stock_case.__qualname__
+    return TestCase
 
 
 def _default_settings(machine: MachineClass) -> settings:

@@ -16,7 +16,7 @@ from wavetank.search.generation.snapshots import snapshot_cases
 from wavetank.search.scenarios.search import ScenarioSearch
 from wavetank.search.scenarios.seed_corpus import seed_tiers, seeds_for_real_components
 from wavetank.search.scenarios.shrink import shrink_scenario
-from wavetank.stateful.options.screening import BatchedScenarioSearch
+from wavetank.stateful.options.screening import ScenarioScreening
 
 SEEDS = {each.name: each for each in seed_tiers()[0]}
 SNAPSHOTS = [name for name, each in SEEDS.items() if each.is_snapshot]
@@ -48,7 +48,7 @@ def test_a_snapshot_is_played_only_as_it_is_written():
 
 def test_a_machines_own_checks_see_no_snapshot():
     def first_snapshot(has_own_checks):
-        screening = BatchedScenarioSearch(
+        screening = ScenarioScreening(
             Checker.of(KUBE, ()), lambda each: each, Random(0), has_own_checks
         )
         return screening.find_failure(1, lambda outcome: outcome.scenario.is_snapshot)

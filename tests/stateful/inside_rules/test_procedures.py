@@ -388,7 +388,7 @@ def test_the_example_database_repeats_an_injection_without_a_search(base, monkey
 
     database = InMemoryExampleDatabase()
     first = counterexample(Shop, database=database)
-    monkeypatch.setattr("wavetank.stateful.runner.search_timelines_of_class", None)
+    monkeypatch.setattr("wavetank.stateful.phases.assumptions.search", None)
     assert counterexample(Shop, database=database).machine.calls == first.machine.calls
 
 

@@ -1,12 +1,10 @@
-"""KubeMachine screens scenarios between its runs, and replays a failing one from its choices."""
+"""KubeMachine screens scenarios before its random runs, and stores a failing one."""
 
 import gc
-import re
 from random import Random
 
 import pytest
-from hypothesis import given, reproduce_failure, seed, settings
-from hypothesis import strategies as st
+from hypothesis import seed, settings
 from hypothesis.database import InMemoryExampleDatabase
 from hypothesis.stateful import invariant, run_state_machine_as_test
 
@@ -17,7 +15,6 @@ from wavetank.search.scenarios.search import ScenarioSearch
 from wavetank.search.scenarios.seed_corpus import Scenario
 from wavetank.stateful import KubeMachine
 from wavetank.stateful.options import screening
-from wavetank.stateful.options.generated_clusters import read_scenario_draws, write_scenario_draws
 from wavetank.stateful.passes.statistics import pop_totals
 
 pytestmark = pytest.mark.slow
@@ -69,13 +66,10 @@ def failure_of(machine, **changes):
 def test_a_screened_failure_replays_without_the_search(corpus):
     corpus += [PLAIN[0], RARE]
     machine, database = small_deployments(), InMemoryExampleDatabase()
-    first = failure_of(machine, database=database, print_blob=True, derandomize=False)
+    first = failure_of(machine, database=database, derandomize=False)
     corpus.clear()
     stored = failure_of(machine, database=database, derandomize=False)
-    version, blob = re.search(r"failure\('(.*)', b'(.*)'\)", "".join(first.__notes__)).groups()
-    printed = failure_of(reproduce_failure(version, blob.encode())(machine))
     assert first.wavetank_trace.config == stored.wavetank_trace.config
-    assert first.wavetank_trace.config == printed.wavetank_trace.config
 
 
 def test_seeds_are_played_once_in_order_within_the_settings(corpus, played):
@@ -111,7 +105,8 @@ def test_machine_with_custom_setup_is_checked_in_scenarios(corpus):
     run_state_machine_as_test(seed(1)(Counts), settings=BRIEF)
     (totals,) = pop_totals()
     assert totals.counts.scenarios
-    assert len(checked) == len(begun) == len(ended) == totals.counts.runs + totals.counts.scenarios
+    assert len(checked) == totals.counts.runs + totals.counts.scenarios
+    assert len(begun) == len(ended)
 
 
 def test_an_error_in_screening_is_reported_and_is_not_flaky(corpus):
@@ -126,16 +121,22 @@ def test_new_scenarios_follow_the_seeds(corpus, monkeypatch):
     corpus.append(PLAIN[0])
     monkeypatch.setattr(screening, "MIN_GUIDED_STEPS", 1)
     monkeypatch.setattr(screening, "COVERAGE_FEEDBACK_PACKAGES", ("wavetank.model.client",))
-    search = screening.BatchedScenarioSearch(Checker.of(KUBE, ()), lambda config: config, Random(0))
+    search = screening.ScenarioScreening(Checker.of(KUBE, ()), lambda config: config, Random(0))
     found = search.find_failure(1000, lambda outcome: any(type(x) is int for x in outcome.new))
     assert found is not None
 
 
-@settings(max_examples=5, database=None)
-@given(st.data())
-def test_generated_choices_hold_no_scenario(data):
-    write_scenario_draws(data.draw, RARE)
-    assert read_scenario_draws(data.draw) is None
+def test_the_scenarios_vary_unless_the_test_is_seeded(corpus, monkeypatch):
+    numbers = []
+    monkeypatch.setattr(
+        screening, "shuffled_seeds", lambda random, _: numbers.append(random.random()) or []
+    )
+    for _ in range(2):
+        run_state_machine_as_test(small_deployments(), settings=settings(BRIEF, derandomize=False))
+        run_state_machine_as_test(small_deployments(), settings=settings(BRIEF, derandomize=True))
+        run_state_machine_as_test(seed(1)(small_deployments()), settings=BRIEF)
+    assert numbers[0] != numbers[3]
+    assert numbers[1:3] == numbers[4:]
 
 
 def test_the_machine_driver_plays_seeds(played):

@@ -21,8 +21,8 @@ from wavetank.engine.cpu_limit import (
     has_cpu_limit,
 )
 from wavetank.stateful import requests_succeed
+from wavetank.stateful.phases import run_start
 from wavetank.stateful.phases.fixes import _MachineTrials
-from wavetank.stateful.phases.hypothesis_cases import HypothesisCases
 
 pytestmark = pytest.mark.usefixtures("whole_search")
 
@@ -102,15 +102,17 @@ def test_an_interrupted_search_reports_the_failure_without_a_diff(app):
 @pytest.mark.slow
 @pytest.mark.usefixtures("no_questions", "only_singles")
 def test_a_limit_that_ends_a_random_run_does_not_refute_the_candidate(app, monkeypatch):
-    note_case, cases = HypothesisCases.note_case, []
+    allow_idle_steps = run_start.allow_idle_steps
+    tests = []
 
-    def note_until_out_of_time(test):
-        cases.extend([test] * has_cpu_limit())
-        if cases.count(test) == 3:
+    def begin_until_out_of_time(machine):
+        if has_cpu_limit():
+            tests.append(machine._wavetank_test)
+        if tests.count(machine._wavetank_test) == 3:
             raise OutOfTime(None)
-        note_case(test)
+        allow_idle_steps(machine)
 
-    monkeypatch.setattr(HypothesisCases, "note_case", note_until_out_of_time)
+    monkeypatch.setattr(run_start, "allow_idle_steps", begin_until_out_of_time)
     lines = fix_of(recreated(app), examples=5)
     assert lines[0].startswith("none was verified within") and "passed the screening" in lines[1]
 

@@ -451,7 +451,7 @@ def test_trace_of_a_slice_replays_after_the_test_has_changed(app):
 
 def forbid_search(monkeypatch):
     monkeypatch.setattr(
-        "wavetank.stateful.runner.search_timelines_of_class", lambda *_: pytest.fail("searched")
+        "wavetank.stateful.phases.assumptions.search", lambda *_: pytest.fail("searched")
     )
 
 

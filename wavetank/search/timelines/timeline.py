@@ -93,7 +93,7 @@ class Timeline:
 
         def encode(each: Disturbance) -> dict[str, Any]:
             if isinstance(each, RuleChoice):
-                return _encode_call(model, each)
+                return encode_call(model, each)
             return encode_actions(model, (each,))[0] if isinstance(each, Action) else {}
 
         disturbances = [(asdict(point), encode(each)) for point, each in self.disturbances]
@@ -108,7 +108,7 @@ class Timeline:
         def decode(data: dict[str, Any]) -> Disturbance:
             if "do" in data:
                 return decode_actions(model, [data])[0]
-            return _decode_call(model, data) if data else HealFaults()
+            return decode_call(model, data) if data else HealFaults()
 
         try:
             opening, disturbances, order, *words = json.loads(text)
@@ -118,7 +118,9 @@ class Timeline:
             return None
 
 
-def _encode_call(model: Model[Any], call: RuleChoice) -> dict[str, Any]:
+def encode_call(model: Model[Any], call: RuleChoice) -> dict[str, Any]:
+    """Return a call as JSON data."""
+
     def encode(event: Action | Interruption) -> Any:
         return encode_actions(model, (event,))[0] if isinstance(event, Action) else event.value
 
@@ -127,7 +129,9 @@ def _encode_call(model: Model[Any], call: RuleChoice) -> dict[str, Any]:
     return {**data, "inside": inside} if inside else data
 
 
-def _decode_call(model: Model[Any], data: dict[str, Any]) -> RuleChoice:
+def decode_call(model: Model[Any], data: dict[str, Any]) -> RuleChoice:
+    """Return the call of :func:`encode_call`. Raises ``IndexError`` if a fault is unknown."""
+
     def decode(event: Any) -> Action | Interruption:
         return Interruption(event) if isinstance(event, str) else decode_actions(model, [event])[0]
 

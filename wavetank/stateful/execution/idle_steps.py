@@ -18,7 +18,7 @@ _IDLE_RULE = Rule(targets=(), function=idle, arguments={}, preconditions=())
 
 
 class _RulesOrIdle(RuleStrategy):
-    """The idle rule is not among the machine's rules, where it would change the stored draws."""
+    """The idle rule is not among the machine's rules, where it would take a share of the calls."""
 
     machine: ModelMachine[Any]
 

@@ -10,21 +10,21 @@ from wavetank.model.interface import Action
 
 if TYPE_CHECKING:
     from wavetank.stateful.execution.rule_sequences import RuleSequence
-    from wavetank.stateful.phases.stored_timelines import CaseOpening
+    from wavetank.stateful.phases.case_failures import SearchFailure
 
 
 @define
 class RandomCase:
     """The test case of a run. Any other run has an empty one.
 
-    - ``opening``: its key and header, if it has drawn them at its start.
     - ``sequence``: what chooses its rules, if it is a sequence of the user's rules.
+    - ``known_failure``: what the searches have found, if no runner is there to report it.
     - ``waits``: how often the built-in rules have let time pass.
     """
 
     _first_actions: tuple[Action, ...] = ()
-    opening: CaseOpening | None = None
     sequence: RuleSequence | None = None
+    known_failure: SearchFailure | None = None
     waits: int = 0
 
     def add_first_actions(self, actions: tuple[Action, ...]) -> None:

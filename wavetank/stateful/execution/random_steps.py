@@ -25,7 +25,8 @@ def take_drawn_action(
     execution: Execution[Any], rows: Sequence[Row[Any]], data: st.DataObject
 ) -> None:
     """Take an action of the first kind that is enabled, from a drawn position in ``rows``."""
-    if not execution.take_opening() or not rows:
+    execution.take_opening()
+    if not rows:
         return
     start = data.draw(st.integers(0, len(rows) - 1))
     for offset in range(len(rows)):
@@ -56,8 +57,7 @@ def _last_schedulable_node(plane: ControlPlane) -> str:
 
 def take_part_of_fair_round(execution: Execution[Any], data: st.DataObject) -> None:
     """Give each component a turn, up to a drawn number of turns."""
-    if not execution.take_opening():
-        return
+    execution.take_opening()
     turns = execution.run.model.recovery(execution.run.state)
     if execution.fair_time:  # passing it would finish all work, and leave nothing to interleave
         turns = tuple(each for each in turns if not isinstance(each, PassTime))

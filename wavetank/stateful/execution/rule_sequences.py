@@ -4,8 +4,8 @@ An ordinary random run seldom gets far into a user's protocol. Hypothesis disabl
 of the runs, so only a quarter have three given rules. The built-in rules take a part of the calls,
 and their faults make many of the other calls time out.
 
-A *sequence* is a test case of the machine that begins with a mark, and draws its rules in another
-way. Stored cases without the mark keep their meaning.
+A *sequence* is a test case of the machine that draws its rules in another way. Its first draw is a
+mark, by which a blob of ``@reproduce_failure`` and a stored failure are known to be one.
 """
 
 from __future__ import annotations
@@ -16,8 +16,6 @@ from typing import TYPE_CHECKING, Any
 from hypothesis import strategies as st
 
 from wavetank.stateful.options.definitions import definitions_of, is_built_in_rule
-from wavetank.stateful.support.hypothesis_context import has_fixed_choices
-from wavetank.stateful.support.stored_draws import write_draws
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import MachineClass, ModelMachine
@@ -29,7 +27,7 @@ PROGRESS_SHARE = 0.1
 """The share of a sequence's calls that let the components work, since the user's rules may not."""
 
 _PROGRESS_RULES = ("run_fair_round", "let_time_pass")
-_MARK = b"own rules"
+_MARK = int.from_bytes(b"own rules")
 
 
 def has_sequences(machine: MachineClass) -> bool:
@@ -41,10 +39,10 @@ def has_sequences(machine: MachineClass) -> bool:
 
 def begin_sequence(machine: ModelMachine[Any], data: Any) -> RuleSequence | None:
     """Make the present case a sequence, if the runner wants one or the case was stored as one."""
-    is_marked = has_fixed_choices(data) and data.prefix[0] == int.from_bytes(_MARK)
-    if not (is_marked or machine._wavetank_test.cases.wants_sequences):
+    is_marked = _MARK in (getattr(data, "prefix", None) or ())[:1]
+    if not (is_marked or machine._wavetank_test.random_runs.wants_sequences):
         return None
-    write_draws(data.draw, _MARK)
+    data.draw(st.integers(_MARK, _MARK))
     sequence = RuleSequence(machine, Random(data.draw(st.binary(min_size=8, max_size=8))))
     vars(machine)["_rules_strategy"] = st.composite(sequence.draw_call)()
     return sequence

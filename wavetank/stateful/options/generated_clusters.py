@@ -2,10 +2,6 @@
 
 The opening is a list of actions that the machine takes before its first built-in rule. It comes
 from a seed of the shipped corpus, or from a few random phrases.
-
-Between its runs, a machine without a ``clusters`` strategy also screens scenarios as a hunt does.
-One that fails is written into the draws of the next run, and becomes its opening. Every run thus
-follows from its own draws, and a failure repeats from the example database.
 """
 
 from __future__ import annotations
@@ -17,13 +13,12 @@ from random import Random
 from typing import Any
 
 from attrs import evolve, frozen
-from hypothesis import reject, settings
+from hypothesis import reject
 from hypothesis import strategies as st
 
 from wavetank.core.runs.run import Run
 from wavetank.core.support.errors import BadInput
 from wavetank.core.variants.restrictions import Restrictions
-from wavetank.invariants.invariant import Kind
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.present_rules import with_present_rules
 from wavetank.model.interface import Action
@@ -36,23 +31,10 @@ from wavetank.search.scenarios.search import ScenarioOutcome, ScenarioSearch
 from wavetank.search.scenarios.seed_corpus import Scenario, shipped_seeds
 from wavetank.search.scenarios.shrink import shrink_scenario, simpler_recipes
 from wavetank.stateful.options.machine_setup import MachineSetup
-from wavetank.stateful.options.screening import BatchedScenarioSearch
-from wavetank.stateful.support.overhead import exclude_from_deadline, skip_wavetank_constant_scan
-from wavetank.stateful.support.stored_draws import (
-    DrawFunction,
-    draw_case_key,
-    read_text_draws,
-    write_text_draws,
-)
-
-SCREENED_STEPS_PER_RULE = 20
-"""Steps of scenarios that a test screens for each rule that its settings allow."""
+from wavetank.stateful.support.hypothesis_context import DrawFunction
 
 SEED_START_SHARE = 0.75
 """Fraction of the runs that continue a seed. The others draw a cluster."""
-
-FAILING_SCENARIO_ATTEMPTS = 3
-"""Number of runs that are given a failing scenario, because Hypothesis may abandon one."""
 
 MAX_CACHED_STARTS = 16
 """Number of recent starts that are cached. Hypothesis repeats the first draws of recent runs."""
@@ -64,13 +46,11 @@ class RunStart:
 
     - ``recipe``: the recipe of its cluster, if it has one.
     - ``opening``: the actions to take first.
-    - ``is_failing``: the opening is known to fail, so the built-in rules add nothing to it.
     """
 
     setup: MachineSetup
     recipe: Recipe | None = None
     opening: tuple[Action, ...] = ()
-    is_failing: bool = False
 
 
 class RunStartGenerator:
@@ -78,10 +58,7 @@ class RunStartGenerator:
 
     - ``base``: the test's set-up.
     - ``clusters``: the user's own strategy, or None.
-    - ``count``: called with the run of each screened scenario.
-    - ``fails_own_checks``: returns whether an opening violates one of the machine's own invariants.
-      None if it has none.
-    - ``hunt_steps``: the steps of scenarios to screen in the whole test, or None for the default.
+    - ``has_scenarios``: whether the scenarios of a hunt apply to its clusters.
     """
 
     def __init__(
@@ -89,32 +66,18 @@ class RunStartGenerator:
         base: MachineSetup,
         restrictions: Restrictions,
         clusters: st.SearchStrategy[Any] | None,
-        count: Callable[[Run[Any]], None] = lambda run: None,
-        fails_own_checks: Callable[[RunStart], bool] | None = None,
-        hunt_steps: int | None = None,
     ) -> None:
-        self._hunt_steps = hunt_steps
-        self.base, self._restrictions, self._clusters = base, restrictions, clusters
-        self._count, self._fails_own_checks = count, fails_own_checks
+        self.base = base
+        self._restrictions = restrictions
+        self._clusters = clusters
         self._model = base.start.model
         self._has_scripts = self._model.config is KubeConfig
-        self._has_built_in_checks = any(
-            each.kind is not Kind.SOMETIMES for each in base.start.checker.invariants
-        )
-        self._screening: BatchedScenarioSearch | None = None
-        self._steps_due = 0
-        self._failing: list[Scenario] = []
-        self._error: Exception | None = None
-        self._plans: dict[bytes, Scenario | Exception | None] = {}
+        self.has_scenarios = self._has_scripts and clusters is None
         self._from_seed = lru_cache(MAX_CACHED_STARTS)(self._start_from_seed)
-        self._from_failure = lru_cache(1)(self._start_from_failure)
 
     def draw(self, draw: DrawFunction) -> RunStart:
         """Draw a start. A cluster that cannot meet the machine's options is rejected."""
-        if self._has_scripts and self._clusters is None:
-            start = self._draw_scenario(draw)
-        else:
-            start = self._draw_phrases(draw)
+        start = self._draw_scenario(draw) if self.has_scenarios else self._draw_phrases(draw)
         if start is None:
             reject()
         return start
@@ -138,56 +101,14 @@ class RunStartGenerator:
                     yield f"{part} {at} {items[at].metadata.name}", RunStart(setup)
 
     def _draw_scenario(self, draw: DrawFunction) -> RunStart | None:
-        """Draw a key for the run, and return the failure that screening gave it, or any start.
-
-        Hypothesis requires equal draws to have equal effects, so each key keeps its first plan.
-        """
-        key = draw_case_key(draw)
-        if key not in self._plans:
-            self._plans[key] = self._screen(key)
-        if self._hunt_steps is None:
-            self._steps_due += SCREENED_STEPS_PER_RULE * settings().stateful_step_count
-        else:
-            self._steps_due = self._hunt_steps
-        scenario = self._plans[key]
-        if isinstance(scenario, Exception):
-            raise scenario
-        if scenario is None:
-            scenario = read_scenario_draws(draw)
-        else:
-            write_scenario_draws(draw, scenario)
-        if scenario is not None:
-            return self._from_failure(scenario.to_json())
-        random, seeds = Random(key), shipped_seeds()
-        if any(key) and seeds and random.random() < SEED_START_SHARE:
+        """Draw a shipped seed or random phrases. Hypothesis's simplest choice is the phrases."""
+        drawn = draw(st.binary(min_size=8, max_size=8))
+        random = Random(drawn)
+        seeds = shipped_seeds()
+        if any(drawn) and seeds and random.random() < SEED_START_SHARE:
             rank = min(random.choices(range(len(seeds)), k=2))
             return self._from_seed(seeds[rank], random.random() < 0.5)
         return self._draw_phrases(draw)
-
-    def _screen(self, key: bytes) -> Scenario | Exception | None:
-        """Screen the steps due for the earlier runs. Return a failing scenario, or an error.
-
-        None are due in a test's first run, which is the one that replays a stored failure.
-        """
-        screens = self._has_built_in_checks or self._fails_own_checks is not None
-        if screens and self._steps_due and not self._failing and self._error is None:
-            if self._screening is None:
-                checker, has_own = self.base.start.checker, self._fails_own_checks is not None
-                self._screening = BatchedScenarioSearch(checker, self._adapt, Random(key), has_own)
-            try:
-                with exclude_from_deadline():
-                    found = self._screening.find_failure(self._steps_due, self._fails)
-                self._failing = [] if found is None else [found] * FAILING_SCENARIO_ATTEMPTS
-            except Exception as error:  # from a user's extension; it must recur in the replay
-                self._error = error
-            skip_wavetank_constant_scan()
-        return self._failing.pop() if self._failing else self._error
-
-    def _fails(self, outcome: ScenarioOutcome) -> bool:
-        self._count(outcome.run)
-        if outcome.run.findings or self._fails_own_checks is None:
-            return bool(outcome.run.findings)
-        return self._fails_own_checks(self._start_of(outcome))
 
     def _draw_phrases(self, draw: DrawFunction) -> RunStart | None:
         return self._start_from_phrases(self._draw_cluster(draw), draw(st.integers(0, 0xFFFF)))
@@ -203,7 +124,7 @@ class RunStartGenerator:
             )
         return GeneratedCluster(with_present_rules(config), {})
 
-    def _adapt(self, cluster: KubeConfig) -> Any:
+    def adapt(self, cluster: KubeConfig) -> Any:
         """Return the model's configuration for a cluster under the machine's options, or None."""
         if cluster.requests:  # an API session runs no workloads for a machine to act on
             return None
@@ -214,7 +135,7 @@ class RunStartGenerator:
             return None
 
     def _setup_of(self, cluster: KubeConfig) -> MachineSetup | None:
-        config = self._adapt(cluster)
+        config = self.adapt(cluster)
         try:
             return None if config is None else self.base.with_config(config)
         except ValueError:  # the API server rejects one of the objects
@@ -246,32 +167,19 @@ class RunStartGenerator:
 
         return self._opened(build_cluster(seed.recipe), play)
 
-    def _start_from_failure(self, text: str) -> RunStart | None:
+    def start_of_scenario(self, text: str) -> RunStart | None:
         """Return the start that plays a whole scenario, shrunk if a built-in invariant fails."""
-        search = ScenarioSearch(self.base.start.checker, Random(0), adapt=self._adapt)
-        with exclude_from_deadline():
-            outcome = search.play(Scenario.from_json(text))
-            if outcome is None or not outcome.run.findings:
-                return None if outcome is None else self._start_of(outcome)
-            run = shrink_scenario(outcome, self._adapt)
-        return RunStart(self.base.with_config(run.config), None, tuple(run.actions), True)
+        search = ScenarioSearch(self.base.start.checker, Random(0), adapt=self.adapt)
+        outcome = search.play(Scenario.from_json(text))
+        if outcome is None:
+            return None
+        if not outcome.run.findings:
+            return self.start_of(outcome)
+        run = shrink_scenario(outcome, self.adapt)
+        return RunStart(self.base.with_config(run.config), None, tuple(run.actions))
 
-    def _start_of(self, outcome: ScenarioOutcome) -> RunStart:
+    def start_of(self, outcome: ScenarioOutcome) -> RunStart:
         """Return the start whose opening is a scenario's run, including its recovery phase."""
         run = outcome.run
         opening = (*run.actions, *(run.recovery.actions if run.recovery else ()))
         return RunStart(self.base.with_config(run.config), outcome.scenario.recipe, opening)
-
-
-def write_scenario_draws(draw: DrawFunction, scenario: Scenario) -> None:
-    """Make the draws that :func:`read_scenario_draws` reads as ``scenario``."""
-    write_text_draws(draw, scenario.to_json())
-
-
-def read_scenario_draws(draw: DrawFunction) -> Scenario | None:
-    """Return the scenario of a test case that is being replayed, or None if it has none."""
-    text = read_text_draws(draw)
-    try:
-        return None if text is None else Scenario.from_json(text)
-    except (ValueError, LookupError, TypeError):  # stored before the machine's options changed
-        return None

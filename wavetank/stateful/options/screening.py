@@ -1,4 +1,4 @@
-"""The scenario search that a machine with generated clusters runs between its test cases.
+"""The scenario search that a machine with generated clusters runs before its random runs.
 
 It is the search of a ``kube`` hunt: each shipped seed once, roughly by rank, and then new
 scenarios. Hypothesis cannot choose in that order, because its test cases are independent. The seeds
@@ -25,14 +25,8 @@ from wavetank.search.scenarios.search import (
 )
 from wavetank.search.scenarios.seed_corpus import Scenario, shipped_seeds, shuffled_seeds
 
-MAX_STEPS_AHEAD = 2000
-"""Most steps by which a batch exceeds those that are due.
-
-Longer batches are faster, because a machine that injects a bug clears the model's caches each run.
-"""
-
 MIN_GUIDED_STEPS = 4000
-"""Fewest steps in one batch of new scenarios. Starting to record conditions is slow."""
+"""Fewest steps that are worth new scenarios. Starting to record conditions is slow."""
 
 
 _SUBSYSTEMS = {
@@ -55,8 +49,8 @@ def _subsystem_of(seed: Scenario) -> str:
     return next((name for name, of in _SUBSYSTEMS.items() if origin in of.split()), "controllers")
 
 
-class BatchedScenarioSearch:
-    """One test's search, which advances in batches. The arguments are ``ScenarioSearch``'s."""
+class ScenarioScreening:
+    """One test's search. The arguments are ``ScenarioSearch``'s."""
 
     def __init__(
         self,
@@ -79,9 +73,6 @@ class BatchedScenarioSearch:
 
     def find_failure(self, steps: int, fails: Callable[[ScenarioOutcome], bool]) -> Scenario | None:
         """Continue until the test has played ``steps`` in all. Return a scenario that ``fails``."""
-        if steps <= self._steps:
-            return None
-        steps += min(steps // 3, MAX_STEPS_AHEAD)
         found = self._first_failure(filter(None, map(self._played.play, self._seeds)), steps, fails)
         if found is None and steps - self._steps >= MIN_GUIDED_STEPS:
             with self._recording():
@@ -102,7 +93,6 @@ class BatchedScenarioSearch:
 
     @contextmanager
     def _recording(self) -> Iterator[None]:
-        """Record conditions for one batch only, because a test without the runner has no end."""
         with record_condition_coverage(packages=COVERAGE_FEEDBACK_PACKAGES) as self._probes:
             clear_initial_state_cache()
             yield

@@ -90,10 +90,7 @@ def with_nodes_of_format(trace_format: int, config: Any, loaded: ManifestModel) 
 
 @frozen
 class StoredParts(ClusterDefaults):
-    """A cluster with the ``recorded`` parts, and those that 0.8.0 found by their names.
-
-    A case in the example database records none.
-    """
+    """A cluster with the ``recorded`` parts, and those that 0.8.0 found by their names."""
 
     recorded: frozenset[str] = frozenset()
     is_small: bool = False

@@ -1,13 +1,15 @@
-"""The failures that a test has raised to Hypothesis, until the runner shrinks and reports them."""
+"""What a search returns when it fails, until the runner has shrunk and reported it."""
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
-from attrs import Factory, define, field
+from attrs import Factory, define, field, frozen
 
 from wavetank.core.traces.trace import Trace
-from wavetank.stateful.execution.scripts import MachineFailure
+from wavetank.search.timelines.timeline import Timeline
+from wavetank.stateful.execution.scripts import MachineFailure, is_test_failure
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine
@@ -15,13 +17,15 @@ if TYPE_CHECKING:
 
 @define(eq=False)
 class CaseFailure:
-    """A failure that was ``found`` on an instance, ``machine``, and its ``shrunk`` form.
+    """A failure that was ``found`` on an instance like ``machine``, and its ``shrunk`` form.
 
-    ``hypothesis_notes`` are those that Hypothesis has added to the error, such as the rules called.
+    - ``timeline``: the one that has led to it, if any.
+    - ``hypothesis_notes``: what Hypothesis has added to the error, such as the rules called.
     """
 
     machine: ModelMachine[Any]
     found: MachineFailure
+    timeline: Timeline | None = None
     shrunk: MachineFailure = field(default=Factory(lambda self: self.found, takes_self=True))
     hypothesis_notes: list[str] = field(factory=list)
 
@@ -31,8 +35,32 @@ class CaseFailure:
         return getattr(self.shrunk.error, "wavetank_trace", None)
 
 
+@frozen(eq=False)
+class SearchFailure:
+    """The ``error`` with which a search has ended.
+
+    - ``case``: JSON data from which that search can play the failing run again.
+    - ``runs``: the failed runs that are still to be shrunk. Hypothesis may report several. There is
+      none if the error already has its trace, or is a mistake in the test.
+    """
+
+    error: BaseException
+    case: Any = None
+    runs: Sequence[CaseFailure] = ()
+
+    @classmethod
+    def of_run(cls, run: CaseFailure, case: Any) -> SearchFailure:
+        """Return the failure that consists of one run."""
+        return cls(run.found.error, case, [run])
+
+    @property
+    def is_counterexample(self) -> bool:
+        """Whether a check has failed, as opposed to the test being invalid or skipped."""
+        return bool(self.runs) or is_test_failure(self.error)
+
+
 class FailureLog:
-    """The failures of one test. ``last`` is the latest, which is reported after an interrupt."""
+    """The failures that a running search has met. The ``last`` is reported after an interrupt."""
 
     def __init__(self) -> None:
         self.last: CaseFailure | None = None
@@ -44,7 +72,7 @@ class FailureLog:
         return self.last
 
     def note_raised(self, machine: ModelMachine[Any], found: MachineFailure) -> None:
-        """Keep a failure whose error is about to be raised to Hypothesis."""
+        """Keep the failure of a random run, whose error is about to be raised to Hypothesis."""
         own_notes = len(getattr(found.error, "__notes__", ()))
         self._raised[id(found.error)] = self.note_found(machine, found), own_notes
 

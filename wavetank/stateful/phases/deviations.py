@@ -7,8 +7,7 @@ that step has had any consequence.
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Iterator
-from functools import partial
+from collections.abc import Iterator
 
 from attrs import define, field
 from hypothesis import settings
@@ -24,9 +23,10 @@ from wavetank.invariants.plurals import format_count
 from wavetank.stateful.execution.scripts import is_test_failure
 from wavetank.stateful.options.definitions import definitions_of
 from wavetank.stateful.passes.statistics import MachineTotals, reset_totals
+from wavetank.stateful.phases.case_failures import SearchFailure
 from wavetank.stateful.phases.context import MachineTest, running
+from wavetank.stateful.phases.searches import find_failure
 from wavetank.stateful.phases.stored_uses import replay_trace_widening
-from wavetank.stateful.support.example_database import DatabaseView
 from wavetank.stateful.traces.machine_traces import add_section
 
 FIRST_DEVIATION_TITLE = "Deviation from upstream"
@@ -40,7 +40,7 @@ FIRST_VERSION_PAST_DEVIATIONS = 14
 class DeviationSearch:
     """The search past the reference checks that have failed.
 
-    - ``test``, ``error``: the failure to report. It is the first deviation's, unless a later search
+    - ``test``, ``failure``: what to report. It is the first deviation's, unless a later search
       has found a violation of something else.
     - ``deviations``: the first evidence of each reference check that has failed.
     - ``outcome``: what the last search did, or "" if it found such a violation.
@@ -48,7 +48,7 @@ class DeviationSearch:
     """
 
     test: MachineTest
-    error: BaseException
+    failure: SearchFailure
     deviations: dict[Invariant, str] = field(factory=dict)
     outcome: str = ""
     is_interrupted: bool = False
@@ -86,24 +86,19 @@ class DeviationSearch:
 
 
 def search_past_deviations(
-    test: MachineTest,
-    wanted: settings,
-    error: BaseException,
-    find: Callable[[MachineTest, settings], BaseException | None],
+    test: MachineTest, wanted: settings, failure: SearchFailure
 ) -> DeviationSearch:
-    """While ``find`` returns failures of reference checks, repeat it without those checks.
+    """While the searches return failures of reference checks, repeat them without those checks.
 
     A test that only replays stored failures does not search.
     """
-    search = DeviationSearch(test, error)
-    failed = _failed_reference_checks(error)
-    if not failed or not test.cases.may_generate(wanted) or not _has_other_checks(test):
+    search = DeviationSearch(test, failure)
+    failed = _failed_reference_checks(failure.error)
+    if not failed or not test.may_generate(wanted) or not _has_other_checks(test):
         return search
-    if wanted.database is not None:  # a stored deviation passes here, but has not been repaired
-        wanted = settings(wanted, database=DatabaseView(wanted.database, keeps_all=True))
     try:
         with showing_progress(f"{next(iter(failed)).name} fails; going on (Ctrl-C ends it): "):
-            _search_on(search, failed, partial(_find_without, find, wanted))
+            _search_on(search, failed, wanted)
     except (KeyboardInterrupt, ExternalTimeout) as interrupt:
         search.is_interrupted = isinstance(interrupt, KeyboardInterrupt)
         search.outcome = "undecided: the search for a violated guarantee was interrupted"
@@ -112,38 +107,25 @@ def search_past_deviations(
     return search
 
 
-def _search_on(
-    search: DeviationSearch,
-    failed: dict[Invariant, str],
-    find: Callable[[MachineTest], tuple[BaseException | None, str]],
-) -> None:
+def _search_on(search: DeviationSearch, failed: dict[Invariant, str], wanted: settings) -> None:
     test = search.test
     while failed.keys() - search.deviations.keys():
         search.deviations |= failed
         test = test.without_checks(each.name for each in failed)
-        error, searched = find(test)
-        if error is None:
+        reset_totals(test.machine)
+        with running(test):
+            failure = find_failure(test, wanted)
+        if failure is None:
+            searched = _describe_search(test.totals)
             search.outcome = f"the test went on, and no guarantee failed in {searched}"
             return
-        failed = _failed_reference_checks(error)
-    assert error is not None
-    if any(map(is_test_failure, _members(error))):
+        failed = _failed_reference_checks(failure.error)
+    assert failure is not None
+    if any(map(is_test_failure, _members(failure.error))):
         search.test = test
-        search.error = error
+        search.failure = failure
     else:
-        search.outcome = f"undecided: the search for a violated guarantee stopped: {error}"
-
-
-def _find_without(
-    find: Callable[[MachineTest, settings], BaseException | None],
-    wanted: settings,
-    test: MachineTest,
-) -> tuple[BaseException | None, str]:
-    """Return the failure of a test that skips some checks, and what it has searched."""
-    reset_totals(test.machine)
-    with running(test):
-        error = find(test, wanted)
-    return error, _describe_search(test.totals)
+        search.outcome = f"undecided: the search for a violated guarantee stopped: {failure.error}"
 
 
 def _describe_search(totals: MachineTotals) -> str:

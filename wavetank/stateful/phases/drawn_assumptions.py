@@ -11,7 +11,7 @@ from wavetank.core.support.bisection import first_where
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions, AssumptionSpace
 from wavetank.search.assumptions.drawn_placement import draw_label
-from wavetank.stateful.support.stored_draws import DrawFunction
+from wavetank.stateful.support.hypothesis_context import DrawFunction
 
 
 def draw_assumptions(
@@ -23,7 +23,6 @@ def draw_assumptions(
     two does that, or one in four if a run with drawn assumptions ``is_preferred``.
     """
     starts = space.leader_starts()
-    # One draw has both, so that a case which was stored without leaders keeps its meaning.
     start, kind = divmod(draw(st.integers(0, 4 * len(starts) - 1)), 4)
     if kind < (1 if is_preferred else 2):
         return LUCKIEST

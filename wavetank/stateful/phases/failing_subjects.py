@@ -57,7 +57,7 @@ def add_failing_subjects(test: MachineTest, failure: CaseFailure, wanted: settin
     machine, shrunk = failure.machine, failure.shrunk
     if (subject := failed_subject(shrunk.error)) is None:
         return
-    if not has_timelines(machine) or not test.cases.may_generate(wanted):
+    if not has_timelines(test) or not test.may_generate(wanted):
         line = f"{shrunk.name} fails for {subject}; without timelines, no other is looked for"
         add_section(shrunk.error, FAILING_SUBJECTS_TITLE, [line])
         return

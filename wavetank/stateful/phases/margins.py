@@ -16,6 +16,7 @@ from hypothesis import settings
 from wavetank.core.runs.run import Run
 from wavetank.core.support.brief import joined, with_brief
 from wavetank.core.traces.disturbances import is_disturbance
+from wavetank.engine.client import TimelineOutcome
 from wavetank.engine.load_margins import describe_load_margins
 from wavetank.engine.reduction import describe_slice
 from wavetank.engine.slices import Reduction
@@ -49,7 +50,9 @@ def add_failure_margins(test: MachineTest, failure: CaseFailure, wanted: setting
     if test.setup().assumptions is None:
         return
     try:
-        if (outcome := test.timelines.behind(failure.found)) is not None:
+        if failure.timeline is not None:
+            text = failure.timeline.to_json(failure.found.run.model)
+            outcome = TimelineOutcome(text, failure.found)
             client = MachineClient(failure.machine, wanted)
             # If the pairs have missed this failure, repeating them would confirm nothing.
             confirms = test.options.margins and client.totals.timelines is None
@@ -123,9 +126,7 @@ def add_pass_margins(test: MachineTest, wanted: settings) -> None:
         totals.add_margins([with_brief(text, "not measured, because all runs were random")])
         return
     client = MachineClient(test.new_template(), wanted)
-    totals.add_margins(
-        (*test.timelines.availability.describe_stops(), *test.timelines.availability.describe())
-    )
+    totals.add_margins((*test.availability.describe_stops(), *test.availability.describe()))
     totals.add_margins(_tolerances(client, totals.passed_slice))
 
 

@@ -3,14 +3,14 @@
 The search itself checks the built-in invariants, so the user's claims cannot change its runs. Each
 run is then repeated on an instance, which checks the claims that apply to that small cluster.
 
-Like a walk, it makes no draw, and its seed is fixed unless the user gives one.
+Like a walk, it has a fixed seed unless the user gives one.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from contextlib import suppress
-from functools import cache
+from functools import cache, partial
 from itertools import filterfalse
 from random import Random
 from typing import TYPE_CHECKING, Any
@@ -56,8 +56,9 @@ from wavetank.stateful.execution.scripts import (
 from wavetank.stateful.options.machine_setup import OtherCluster
 from wavetank.stateful.options.other_configs import hunt_steps_of
 from wavetank.stateful.passes.run_counts import RunCounts
+from wavetank.stateful.phases.case_failures import CaseFailure, SearchFailure
 from wavetank.stateful.phases.context import running
-from wavetank.stateful.phases.walks import runs_within, seed_of, shrunk_violation
+from wavetank.stateful.phases.walks import continue_run, encode_run, runs_within, shrunk_violation
 from wavetank.stateful.support.pass_warnings import warn_if_test_passes
 
 if TYPE_CHECKING:
@@ -73,6 +74,9 @@ ONLY_FROM_COLD_START = (
     "is violated if it also sees the first reconcile, which start_converged leaves out; "
     "set start_converged = False to test that"
 )
+
+_Runs = Callable[[Sequence[Run[Any]]], Iterable[Run[Any]]]
+"""Makes the runs to check, from the starts of the small clusters."""
 
 
 class ControllerSearch:
@@ -101,8 +105,20 @@ class ControllerSearch:
         self._checked: set[str] = set()
         self._whole_cluster = cache(self._build_whole_cluster)
 
-    def find_failure(self, wanted: settings) -> BaseException | None:
+    def find_failure(self, wanted: settings) -> SearchFailure | None:
         """Return the first violation of a built-in invariant, or the first failure of a claim."""
+        return self._first_failure(partial(self._runs, wanted=wanted))
+
+    def repeat(self, case: Any) -> SearchFailure | None:
+        """Check only the run of a failure's case."""
+
+        def runs(starts: Sequence[Run[Any]]) -> Iterator[Run[Any]]:
+            for start in starts[case["start"] :][:1]:
+                yield continue_run(start, case["run"])
+
+        return self._first_failure(runs)
+
+    def _first_failure(self, runs: _Runs) -> SearchFailure | None:
         whole = self._whole.config
         cluster = self._cluster
         if cluster.real_components or self._test.options.hunt_steps == 0:
@@ -110,15 +126,15 @@ class ControllerSearch:
         # Elections and etcd would take most of the steps, but a claim may rely on them.
         if has_failover(whole) and self._test.options.defect is None:
             plain = evolve(cluster, control_plane=None, api_servers=1, controller_replicas=1)
-            error = self._search(model_named(MANIFESTS_MODEL), plain, (), wanted)
-            if error is not None or not self._deadlines:
-                return error
+            failure = self._search(model_named(MANIFESTS_MODEL), plain, (), runs)
+            if failure is not None or not self._deadlines:
+                return failure
         with running(self._test.for_other_clusters()):
-            return self._search(self._whole.model, whole, self._deadlines, wanted)
+            return self._search(self._whole.model, whole, self._deadlines, runs)
 
     def _search(
-        self, model: Model[Any], whole: Any, claims: Collection[str], wanted: settings
-    ) -> BaseException | None:
+        self, model: Model[Any], whole: Any, claims: Collection[str], runs: _Runs
+    ) -> SearchFailure | None:
         """Search the small clusters of a ``whole`` configuration, and check these claims too."""
         constraints = ConfigConstraints(model, (), UNRESTRICTED)
         small = small_configs(whole, constraints, has_claims=bool(claims))
@@ -128,14 +144,14 @@ class ControllerSearch:
         starts = [applicable_start(checker, whole, each) for each in configs]
         self._is_small &= all(each.config in configs for each in starts)
         applicable = {id(each.config): self._applicable(claims, each.config) for each in starts}
-        for run in self._runs(starts, wanted):
+        for run in runs(starts):
             self._counts.add_walk(run, has_own_config=False)
             self._counts.add_disturbances(run)
             if run.findings:
                 if is_due_to_omissions(run, whole):
                     self._dismissed += 1
                     continue
-                return shrunk_violation(self._machine, run)
+                return SearchFailure(shrunk_violation(self._test, run), _case_of(run, starts))
             cluster = applicable[id(run.config)]
             while failure := self._failure_of_claim(run, cluster):
                 if self._sees_steps_before_start(failure.name, run.config):
@@ -143,8 +159,8 @@ class ControllerSearch:
                     cluster = OtherCluster(run.config, cluster.claims - {failure.name})
                     applicable[id(run.config)] = cluster
                     continue
-                self._test.failures.note_raised(self._machine, failure)
-                return failure.error
+                found = CaseFailure(self._machine, failure)
+                return SearchFailure.of_run(found, _case_of(run, starts))
         return None
 
     def _with_limits(self, small: Any) -> Any:
@@ -172,7 +188,7 @@ class ControllerSearch:
         walk = MultiConfigWalk(
             starts[0].checker,
             [each.config for each in starts],
-            Random(seed_of(self._machine)),
+            Random(self._test.seed or 0),
             begin=lambda config: begin[id(config)],
         )
         earlier = self._walked
@@ -258,3 +274,9 @@ class ControllerSearch:
         if self._dismissed:
             note += f"; {format_count(self._dismissed, 'run')} failed only for lack of objects"
         totals.add_notes([f"{note})"])
+
+
+def _case_of(run: Run[Any], starts: Sequence[Run[Any]]) -> dict[str, Any]:
+    """Name the run's cluster by its number, since a configuration may have Secrets."""
+    number = next(n for n, each in enumerate(starts) if each.config is run.config)
+    return {"start": number, "run": encode_run(run, len(starts[number].actions))}

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from contextlib import contextmanager
+
 from attrs import define
 
 from wavetank.core.support.brief import detail
@@ -27,30 +30,53 @@ class RandomRunPlan:
     - ``slice``: the text of the slice that they are on, or "" for the whole cluster.
     - ``whole_cluster_share``: the share of ``max_examples`` that runs of the whole cluster get.
     - ``default_share``: the share that they get of the default ``max_examples``.
+    - ``wants_sequences``: whether the present ones are sequences of the user's rules.
     """
 
     slice: str = ""
     whole_cluster_share: float = 1.0
     default_share: float = 1.0
+    wants_sequences: bool = False
 
-    def follow_timelines(
-        self, totals: MachineTotals, *, have_passed: bool, checks_alike: bool
-    ) -> None:
+    def follow_timelines(self, totals: MachineTotals, *, checks_alike: bool) -> None:
         """Make fewer runs, and keep them on the slice, if they check only what timelines do."""
         self.slice = ""
         self.whole_cluster_share = min(MAX_PODS_FOR_ALL_RUNS / max(totals.reducible_pods, 1), 1)
         if totals.scope is None or not checks_alike:
             return
-        if have_passed and totals.passed_slice is not None:
+        if totals.passed_slice is not None:
             self.slice = totals.passed_slice.to_text()
         if not _leaves_calls_to_random_runs(totals):
             self.default_share = SHARE_AFTER_CLIMB if totals.climbed else SHARE_AFTER_TIMELINES
         elif totals.climbed:
             self.default_share = SHARE_WITH_RULES
 
+    @contextmanager
+    def as_sequences(self) -> Iterator[None]:
+        """Make the runs of the block sequences of the user's rules."""
+        self.wants_sequences = True
+        try:
+            yield
+        finally:
+            self.wants_sequences = False
+
+    @contextmanager
+    def on_slice(self, text: str) -> Iterator[None]:
+        """Put the runs of the block on another slice."""
+        planned = self.slice
+        self.slice = text
+        try:
+            yield
+        finally:
+            self.slice = planned
+
+    def use_whole_cluster(self) -> None:
+        """Put all later runs on the whole cluster."""
+        self.slice = ""
+
     def leave_slice(self, totals: MachineTotals) -> None:
         """Continue on the whole cluster, since a run has needed it, and say so in the summary."""
-        self.slice = ""
+        self.use_whole_cluster()
         line = "a random run left the slice, so later ones used all workloads"
         totals.add_slice_lines([detail(line)])
 

@@ -106,6 +106,14 @@ class Schedule:
         return self.script.with_injections(len(self.script.entries) - 1, self.plan)
 
 
+@frozen
+class FailedSchedule:
+    """A ``schedule`` and its ``failure``."""
+
+    schedule: Schedule
+    failure: MachineFailure
+
+
 class _Level:
     """The schedules with one number of interruptions that have not been played."""
 
@@ -135,8 +143,8 @@ class _Level:
 class _Failed(Exception):
     """Ends the search."""
 
-    def __init__(self, failure: MachineFailure) -> None:
-        self.failure = failure
+    def __init__(self, failed: FailedSchedule) -> None:
+        self.failed = failed
 
 
 class ScheduleSearch:
@@ -170,7 +178,7 @@ class ScheduleSearch:
 
     def search(
         self, scripts: Sequence[MachineScript], most: int = MAX_INTERRUPTIONS
-    ) -> MachineFailure | None:
+    ) -> FailedSchedule | None:
         """Return a failure of the call with which the scripts end, with ``most`` interruptions."""
         level = _Level()
         for each in scripts:
@@ -179,10 +187,10 @@ class ScheduleSearch:
             for share in LEVEL_SHARES[: most + 1]:
                 level = self._play_level(level, share)
         except _Failed as found:
-            return found.failure
+            return found.failed
         return None
 
-    def search_with_faults(self) -> MachineFailure | None:
+    def search_with_faults(self) -> FailedSchedule | None:
         """Sample the schedules that have one fault, and one interruption before or after it."""
         limit = self._work + FAULT_SHARE * self._budget
         plain, interrupted = self._passed[:2]
@@ -201,8 +209,12 @@ class ScheduleSearch:
                 if self._play(schedule) is not None:
                     self.counts.note_fault()
         except _Failed as found:
-            return found.failure
+            return found.failed
         return None
+
+    def repeat(self, schedule: Schedule) -> MachineFailure | None:
+        """Play one schedule with all invariants, and return its failure."""
+        return self._rerun(schedule.as_script())
 
     def _with_fault(self, parent: Schedule) -> Iterator[Schedule]:
         """Yield the schedule with each fault after its plan. The kinds of fault take turns."""
@@ -268,7 +280,7 @@ class ScheduleSearch:
         failure, log = self._run(schedule, lists_places=lists_places)
         if failure is not None:
             shortest = self._with_shortest_pause(schedule, failure, log)
-            raise _Failed(self._rerun(shortest.as_script()) or failure)
+            raise _Failed(FailedSchedule(shortest, self.repeat(shortest) or failure))
         has_ended = log is not None and log.seconds is not None
         return log if log and has_ended and len(log.injected) == len(schedule.plan) else None
 

@@ -13,9 +13,9 @@ from typing import TYPE_CHECKING, Any
 
 from attrs import evolve
 from hypothesis import settings
-from hypothesis.errors import UnsatisfiedAssumption
 
 from wavetank.search.timelines.target import has_liveness_claims
+from wavetank.search.timelines.timeline import RuleChoice, decode_call, encode_call
 from wavetank.stateful.execution.script_replay import simplest_initializers
 from wavetank.stateful.execution.scripts import (
     InvalidScript,
@@ -26,9 +26,10 @@ from wavetank.stateful.execution.scripts import (
 from wavetank.stateful.options.named_parts import names_clients
 from wavetank.stateful.passes.schedule_summary import ScheduleCoverage
 from wavetank.stateful.passes.statistics import totals_of_run
+from wavetank.stateful.phases.case_failures import CaseFailure, SearchFailure
 from wavetank.stateful.phases.context import MachineTest
 from wavetank.stateful.phases.schedule_arguments import calls_with, values_of_arguments
-from wavetank.stateful.phases.schedule_search import ScheduleSearch
+from wavetank.stateful.phases.schedule_search import Schedule, ScheduleSearch
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine
@@ -41,22 +42,34 @@ MAX_RANDOM_RUNS = 10
 """The share of that for the repetitions of one random run, and the most runs that get any."""
 
 
-def failure_in_schedules(test: MachineTest, wanted: settings) -> BaseException | None:
-    """Search each procedure from the initial state. Return the error of a failure."""
-    with suppress(UnsatisfiedAssumption, InvalidScript):  # only a random run can begin
-        machine = test.new_template()
+def failure_in_schedules(test: MachineTest, wanted: settings) -> SearchFailure | None:
+    """Search each procedure from the initial state."""
+    if not test.definitions.has_procedure or not names_clients(test.machine):
+        return None
+    machine = test.new_template()
+    with suppress(InvalidScript):  # only a random run can begin
         initializers = tuple(simplest_initializers(machine))
         for name, options in test.definitions.rule_options.items():
             if options.is_procedure and (found := _search(machine, wanted, initializers, name, {})):
-                test.failures.note_raised(machine, found)
-                return found.error
+                failure, call = found
+                case = encode_call(failure.run.model, call)
+                return SearchFailure.of_run(CaseFailure(machine, failure), case)
     return None
 
 
-def has_schedules(test: MachineTest) -> bool:
-    """Return whether a test has that phase."""
-    may_search = test.definitions.has_procedure and not test.timelines.have_failed
-    return may_search and names_clients(test.machine)
+def repeat_schedule(test: MachineTest, case: Any) -> SearchFailure | None:
+    """Play one schedule. Its call picks among the arguments that the procedure takes now."""
+    machine = test.new_template()
+    with suppress(InvalidScript, LookupError):  # the procedure has changed since
+        call = decode_call(test.setup().start.model, case)
+        arguments = values_of_arguments(test.definitions.rules[call.rule].arguments, {})
+        if arguments is None or not test.definitions.rule_options[call.rule].is_procedure:
+            return None
+        picked = calls_with(call.rule, arguments)[call.picks[0]]
+        script = _script(machine, (*simplest_initializers(machine), picked))
+        if failure := ScheduleSearch(machine, BUDGET).repeat(Schedule(script, call.inside)):
+            return SearchFailure.of_run(CaseFailure(machine, failure), case)
+    return None
 
 
 def _search(
@@ -65,7 +78,8 @@ def _search(
     earlier: Sequence[RuleInvocation],
     rule: str,
     drawn: Mapping[str, object],
-) -> MachineFailure | None:
+) -> tuple[MachineFailure, RuleChoice] | None:
+    """Return a failure, and its call with the number of its combination of arguments."""
     execution = machine._wavetank
     arguments = values_of_arguments(execution.definitions.rules[rule].arguments, drawn)
     if arguments is None:
@@ -73,15 +87,19 @@ def _search(
     calls = calls_with(rule, arguments)
     scale = max(wanted.max_examples / execution.options.default_examples, 1)
     search = ScheduleSearch(machine, scale * BUDGET)
-    failure = search.search([_script(machine, (*earlier, each)) for each in calls])
+    scripts = [_script(machine, (*earlier, each)) for each in calls]
+    failed = search.search(scripts)
     options = execution.definitions.rule_options[rule]
     has_faults = execution.setup.faults or options.lost_replies or options.restart_after is not None
-    if failure is None and has_faults:
-        failure = search.search_with_faults()
-    if failure is None and search.counts.played:
+    if failed is None and has_faults:
+        failed = search.search_with_faults()
+    if failed is not None:
+        pick = scripts.index(failed.schedule.script)
+        return failed.failure, RuleChoice(rule, (pick,), failed.schedule.plan)
+    if search.counts.played:
         coverage = ScheduleCoverage(rule, tuple(earlier), arguments, len(calls), search.counts)
         totals_of_run(execution).add_schedules(coverage)
-    return failure
+    return None
 
 
 def _script(machine: ModelMachine[Any], calls: Sequence[RuleInvocation]) -> MachineScript:
@@ -114,9 +132,11 @@ def _repeat(machine: ModelMachine[Any], calls: list[RuleInvocation]) -> MachineF
     if outcomes.get(key) is not None:
         return outcomes[key]
     if covered is None:
-        outcomes[key] = _search(machine, settings(), earlier, call.rule, call.arguments)
+        found = _search(machine, settings(), earlier, call.rule, call.arguments)
+        outcomes[key] = None if found is None else found[0]
     elif key not in outcomes and len(outcomes) < MAX_RANDOM_RUNS and not covered.has(calls):
         search = ScheduleSearch(machine, RANDOM_RUN_SHARE * BUDGET)
-        outcomes[key] = search.search([_script(machine, calls)], most=1)
+        failed = search.search([_script(machine, calls)], most=1)
+        outcomes[key] = None if failed is None else failed.failure
         covered.counts.note_random_runs(search.counts.played)
     return outcomes.get(key)

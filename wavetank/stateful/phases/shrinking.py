@@ -190,7 +190,7 @@ class _Shrinker:
         generates = self._machine._wavetank_test.setup().generates
         if generates is None or isinstance(failure.start, OtherCluster):
             return None
-        generator = start_generator(self._machine)
+        generator = start_generator(self._machine._wavetank_test)
         script = failure.script
         for change, start in generator.simpler(script.start, removes_objects=failure.is_built_in):
             if change not in tried:

@@ -58,7 +58,7 @@ def play_on_new_instance(
     machine = new_replay_machine(original, script)
     on_start(machine)
     if is_counted and original._wavetank_test.options.margins:
-        _attach_meters(machine, original._wavetank_test.timelines.availability)
+        _attach_meters(machine, original._wavetank_test.availability)
     target = MachineTimelineTarget(machine, step_cache)
     try:
         with suppress(UnsatisfiedAssumption, InvalidScript):
@@ -104,7 +104,7 @@ def start_worker(
     def play(visit: Visit) -> PassReport | None:
         player, assumptions = VisitPlayer(visit, known, None, explored), visit.timeline.assumptions
         totals = restart_counts(machine._wavetank)
-        availability = test.timelines.restart_measurement()
+        availability = test.restart_availability()
         try:
             failure = play_on_new_instance(machine, known, player.play, is_counted, assumptions)
         except BaseException:  # the test's process will raise it again

@@ -1,0 +1,148 @@
+"""The searches of a machine's test, in their order.
+
+To add one, write ``find`` and ``repeat`` in a module of this folder, and list them in ``SEARCHES``.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from functools import partial
+from typing import Any
+
+from attrs import frozen
+from hypothesis import Phase, settings
+from hypothesis._settings import local_settings
+from hypothesis.errors import UnsatisfiedAssumption
+
+from wavetank.core.support.errors import BadInput
+from wavetank.search.reduction.reads import OutsideSlice
+from wavetank.stateful.execution.scripts import is_test_failure
+from wavetank.stateful.passes.statistics import reset_totals
+from wavetank.stateful.phases.assumptions import failure_in_timelines, repeat_timeline
+from wavetank.stateful.phases.case_failures import SearchFailure
+from wavetank.stateful.phases.context import MachineTest
+from wavetank.stateful.phases.controller_phase import (
+    add_controllers_to_summary,
+    failure_in_controllers,
+    repeat_controller_run,
+)
+from wavetank.stateful.phases.hypothesis_runs import failure_in_random_runs, repeat_random_run
+from wavetank.stateful.phases.scenarios import failure_in_scenarios, repeat_scenario
+from wavetank.stateful.phases.schedules import failure_in_schedules, repeat_schedule
+from wavetank.stateful.phases.shipped_traces import failure_in_shipped_traces, repeat_shipped_trace
+from wavetank.stateful.phases.stored_failures import FailureRecord, FailureStore
+from wavetank.stateful.phases.walks import (
+    failure_in_built_in_walk,
+    failure_in_walk,
+    repeat_built_in_walk,
+    repeat_walk,
+)
+
+
+@frozen
+class Search:
+    """One way to look for a failure. Both functions return None if there is none.
+
+    - ``find``: searches, if the search applies to the test.
+    - ``repeat``: plays only the ``case`` of a failure that ``find`` has returned earlier.
+    """
+
+    name: str
+    find: Callable[[MachineTest, settings], SearchFailure | None]
+    repeat: Callable[[MachineTest, Any], SearchFailure | None]
+
+
+RANDOM_RUNS = Search("random runs", failure_in_random_runs, repeat_random_run)
+
+SEARCHES = (
+    Search("controllers", failure_in_controllers, repeat_controller_run),
+    Search("timelines", failure_in_timelines, repeat_timeline),
+    Search("schedules", failure_in_schedules, repeat_schedule),
+    Search("scenarios", failure_in_scenarios, repeat_scenario),
+    Search("walk for the built-in invariants", failure_in_built_in_walk, repeat_built_in_walk),
+    Search("shipped traces", failure_in_shipped_traces, repeat_shipped_trace),
+    RANDOM_RUNS,
+    Search("walk for all invariants", failure_in_walk, repeat_walk),
+)
+
+
+def find_failure(test: MachineTest, wanted: settings) -> SearchFailure | None:
+    """Return the stored failure if it still fails, or else the first that a search finds."""
+    searches = [each for each in SEARCHES if each is not RANDOM_RUNS or test.has_runner]
+    test.run_phase(wanted, _construct_first_instance, test)
+
+    store = FailureStore(test, wanted)
+    record = store.load()
+    for search in searches:
+        if record is not None and record.search == search.name:
+            if failure := _repeat(test, wanted, search, record):
+                return failure
+            store.clear()
+
+    if Phase.generate in wanted.phases or test.has_blob:
+        return _new_failure(test, wanted, searches, store)
+    if record is None and RANDOM_RUNS in searches:
+        return RANDOM_RUNS.find(test, wanted)  # Hypothesis skips a test that has nothing to run
+    return None
+
+
+def _construct_first_instance(test: MachineTest) -> None:
+    """Let ``__init__`` set options and write manifests, which decide what searches apply."""
+    try:
+        with suppress(UnsatisfiedAssumption):
+            test.new_template()
+    except BaseException as error:
+        # With generated clusters, this instance has a cluster that no run has.
+        if not is_test_failure(error) or test.setup().generates is None:
+            raise
+
+
+def _repeat(
+    test: MachineTest, wanted: settings, search: Search, record: FailureRecord
+) -> SearchFailure | None:
+    """Return the failure of a record. If it has none, leave the test as it was."""
+    allowed = test.uses.allowed
+    test.allow(allowed | record.uses)
+    if record.case is None:
+        work = partial(search.find, test, wanted)
+    else:
+        work = partial(search.repeat, test, record.case)
+    with suppress(BadInput, OutsideSlice):  # the manifests or the code have changed since
+        failure = _run(test, wanted, search, work)
+        if failure is not None and failure.is_counterexample and not test.uses.has_wrong_start:
+            return failure
+    test.allow(allowed)
+    reset_totals(test.machine)
+    return None
+
+
+def _new_failure(
+    test: MachineTest, wanted: settings, searches: Sequence[Search], store: FailureStore
+) -> SearchFailure | None:
+    """Run the searches until one fails. Start again if a run has used more of the cluster."""
+    for search in searches:
+        failure = _run(test, wanted, search, partial(search.find, test, wanted))
+        if failure is None:
+            continue
+        if test.uses.has_wrong_start:
+            break
+        if failure.is_counterexample:
+            store.save(FailureRecord(search.name, test.uses.allowed, failure.case))
+        return failure
+    if test.widen():
+        reset_totals(test.machine)
+        return _new_failure(test, wanted, searches, store)
+    add_controllers_to_summary(test)
+    return None
+
+
+def _run(
+    test: MachineTest, wanted: settings, search: Search, work: Callable[[], SearchFailure | None]
+) -> SearchFailure | None:
+    if search is RANDOM_RUNS:  # they are Hypothesis's own test cases
+        with local_settings(wanted):
+            return work()
+    with suppress(UnsatisfiedAssumption):  # from __init__, so only a random run can begin
+        return test.run_phase(wanted, work)
+    return None

@@ -1,0 +1,96 @@
+"""Keeps the last failure of a test in Hypothesis's example database, as one record.
+
+The database is a cache. A record counts only with the release and the options that have written
+it, because a failure under other options may be none under these. A checksum covers both, and so
+also rejects any damaged or foreign entry.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from hashlib import sha256
+from typing import Any
+
+from attrs import frozen
+from hypothesis import Phase, core, settings
+
+from wavetank.core.support.secret_annotations import REDACTED
+from wavetank.core.support.secret_texts import (
+    HIDDEN_IN_TRACES,
+    format_json,
+    hide_in_message,
+    replace_values,
+)
+from wavetank.stateful.phases.context import MachineTest
+from wavetank.stateful.support.uses import Use
+from wavetank.version import __version__
+
+_ADDRESS = re.compile(r" at 0x\w+")
+"""The part of an object's ``repr`` that differs in each process."""
+
+_CHECKSUM_BYTES = 8
+
+
+@frozen
+class FailureRecord:
+    """The name of the ``search`` that has failed, the ``uses`` of its set-up, and its ``case``.
+
+    The case is None if it would have shown a Secret. That search then runs first, as a whole.
+    """
+
+    search: str
+    uses: Use
+    case: Any
+
+
+class FailureStore:
+    """The record of one test. It does nothing if the settings have no database."""
+
+    def __init__(self, test: MachineTest, wanted: settings) -> None:
+        self._test = test
+        self._may_reuse = Phase.reuse in wanted.phases
+        # As in Hypothesis, a blob and --hypothesis-seed switch the database off.
+        is_off = test.has_blob or core.global_force_seed is not None
+        self._database = None if is_off else wanted.database
+        name = f"{test.machine.__module__}.{test.machine.__qualname__}"
+        self._key = " ".join(("wavetank", name, *sorted(test.skipped_checks))).encode()
+
+    def load(self) -> FailureRecord | None:
+        """Return the record, if the test may reuse one. Delete all entries that do not count."""
+        if self._database is None or not self._may_reuse:
+            return None
+        record = None
+        for entry in sorted(self._database.fetch(self._key)):
+            text = entry[_CHECKSUM_BYTES:]
+            if entry == self._entry_for(text):
+                search, uses, case = json.loads(text)
+                record = FailureRecord(search, Use(uses), case)
+            else:
+                self._database.delete(self._key, entry)
+        return record
+
+    def save(self, record: FailureRecord) -> None:
+        """Replace the record."""
+        if self._database is not None:
+            case = None if _shows_secret(record.case) else record.case
+            text = json.dumps([record.search, record.uses.value, case])
+            self.clear()
+            self._database.save(self._key, self._entry_for(text.encode()))
+
+    def clear(self) -> None:
+        """Delete the record."""
+        if self._database is not None:
+            for entry in list(self._database.fetch(self._key)):
+                self._database.delete(self._key, entry)
+
+    def _entry_for(self, text: bytes) -> bytes:
+        options = _ADDRESS.sub("", hide_in_message(repr(self._test.options)))
+        checksum = sha256(ascii((__version__, options, text)).encode()).digest()
+        return checksum[:_CHECKSUM_BYTES] + text
+
+
+def _shows_secret(case: Any) -> bool:
+    """Return whether a report or a trace would hide a part of this JSON data."""
+    hidden = replace_values(format_json(case), HIDDEN_IN_TRACES, lambda value: REDACTED)
+    return hidden != json.dumps(case)
