@@ -1,4 +1,4 @@
-"""A failure of any search is one record in the example database, which the next test tries first."""
+"""A failure of any search is one record in the example database, which is tried first."""
 
 from unittest import SkipTest
 
@@ -128,6 +128,7 @@ def in_walk(app):
 def in_built_in_walk(_app):
     class Broken(RaftMachine):
         defect = "R3"
+        only_invariants = ["guarantee"]
         hunt_steps = 200_000
 
     return Broken

@@ -53,22 +53,18 @@ class FailureStore:
         # As in Hypothesis, a blob and --hypothesis-seed switch the database off.
         is_off = test.has_blob or core.global_force_seed is not None
         self._database = None if is_off else wanted.database
-        name = f"{test.machine.__module__}.{test.machine.__qualname__}"
-        self._key = " ".join(("wavetank", name, *sorted(test.skipped_checks))).encode()
+        self._key = f"wavetank {test.machine.__module__}.{test.machine.__qualname__}".encode()
 
     def load(self) -> FailureRecord | None:
-        """Return the record, if the test may reuse one. Delete all entries that do not count."""
+        """Return the record, if the test may reuse one. Without one, delete what else is there."""
         if self._database is None or not self._may_reuse:
             return None
-        record = None
         for entry in sorted(self._database.fetch(self._key)):
-            text = entry[_CHECKSUM_BYTES:]
-            if entry == self._entry_for(text):
-                search, uses, case = json.loads(text)
-                record = FailureRecord(search, Use(uses), case)
-            else:
-                self._database.delete(self._key, entry)
-        return record
+            if self._is_record(entry):
+                search, uses, case = json.loads(entry[_CHECKSUM_BYTES:])
+                return FailureRecord(search, Use(uses), case)
+        self.clear()
+        return None
 
     def save(self, record: FailureRecord) -> None:
         """Replace the record."""
@@ -79,15 +75,20 @@ class FailureStore:
             self._database.save(self._key, self._entry_for(text.encode()))
 
     def clear(self) -> None:
-        """Delete the record."""
-        if self._database is not None:
-            for entry in list(self._database.fetch(self._key)):
+        """Delete the entries. A test that goes on past a deviation leaves that of the deviation."""
+        if self._database is None:
+            return
+        for entry in list(self._database.fetch(self._key)):
+            if self._is_record(entry) or not self._test.skipped_checks:
                 self._database.delete(self._key, entry)
+
+    def _is_record(self, entry: bytes) -> bool:
+        return entry == self._entry_for(entry[_CHECKSUM_BYTES:])
 
     def _entry_for(self, text: bytes) -> bytes:
         options = _ADDRESS.sub("", hide_in_message(repr(self._test.options)))
-        checksum = sha256(ascii((__version__, options, text)).encode()).digest()
-        return checksum[:_CHECKSUM_BYTES] + text
+        covered = __version__, options, sorted(self._test.skipped_checks), text
+        return sha256(ascii(covered).encode()).digest()[:_CHECKSUM_BYTES] + text
 
 
 def _shows_secret(case: Any) -> bool:

@@ -110,6 +110,11 @@ class Uses:
         self.is_chosen = True
         return has_changed
 
+    def alternatives(self) -> list[Use]:
+        """Return the allowed uses with each combination of the other relevant ones, or none."""
+        others = self.relevant & ~self.allowed
+        return [self.allowed | each for each in map(Use, range(others.value + 1)) if each in others]
+
     @property
     def new(self) -> Use:
         """The uses that call for a wider set-up."""
