@@ -38,20 +38,6 @@ RECORDED = (
 )
 """The commands whose files are kept."""
 
-PRINT_KEYS = """
-import json, stored_machines
-from hypothesis.internal.reflection import function_digest
-from hypothesis.stateful import get_state_machine_test
-print(json.dumps({
-    name: {
-        "digest": function_digest(each).hex(),
-        "key": function_digest(get_state_machine_test(each).hypothesis.inner_test).hex(),
-    }
-    for name, each in vars(stored_machines).items()
-    if hasattr(each, "TestCase") and each.__module__ == "stored_machines"
-}))
-"""
-
 
 def wavetank(folder: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
     """Run a command of the release, and stop unless it gives a verdict."""
@@ -86,21 +72,14 @@ def record_machines(folder: Path, machines: str) -> None:
         sys.exit(f"the machines in {folder} saved no trace")
 
 
-def record_database(folder: Path, previous: Path) -> None:
-    """Run the machines of the previous release's example database, and keep what they store.
-
-    Hypothesis derives a database key from a machine's digest and from its own source. Both are
-    recorded, so that a test can move the examples to the keys of another Hypothesis.
-    """
+def record_searches(folder: Path, previous: Path) -> None:
+    """Run machines that fail in various searches, and keep their traces."""
     stored = shutil.ignore_patterns("*.json", "__pycache__", "examples", "traces")
     shutil.copytree(previous, folder, ignore=stored, dirs_exist_ok=True)
     with TemporaryDirectory() as copy:
         shutil.copytree(folder, copy, dirs_exist_ok=True)
         command = [sys.executable, "-m", "pytest", "stored_machines.py", "-o", "tank_fix_seconds=0"]
         subprocess.run([*command, f"--tank-save={folder}/traces"], cwd=copy, capture_output=True)
-        shutil.copytree(Path(copy, ".hypothesis", "examples"), folder / "examples")
-        keys = subprocess.check_output([sys.executable, "-c", PRINT_KEYS], cwd=copy)
-    write_table(folder / "keys.json", json.loads(keys))
 
 
 def record_runbooks(folder: Path) -> None:
@@ -177,7 +156,7 @@ def freeze(checkout: Path, previous: Path, folder: Path) -> None:
     (folder / "client_traces").mkdir()
     shutil.copy(checkout / "tools" / "racing_clients.py", folder / "client_traces")
     record_machines(folder / "client_traces", "racing_clients.py")
-    record_database(folder / "example_database", previous / "example_database")
+    record_searches(folder / "example_database", previous / "example_database")
     record_runbooks(folder)
     record_incidents(folder, previous / "incident_traces" / "plain_incidents.py")
     write_table(folder / "checkpoints.json", dict(checkpoints(folder, previous)))

@@ -13,7 +13,7 @@ or if another workload has a higher priority. The single disturbances of the who
 neighbour's budget that blocks a drain.
 
 A trace is replayed on the whole cluster if the test reads more objects than when it was saved, or
-if one of them is gone. With ``reduce = False``, so are the cases of Hypothesis's database.
+if one of them is gone.
 """
 
 from __future__ import annotations
