@@ -50,7 +50,7 @@ def test_an_autoscaler_scales_down_as_late_as_without_skipping(tank_simulation, 
 
     def play(skips):
         cluster = tank_simulation(path, cpu_load={"web": "100m"})
-        cluster._wavetank.schedule.skips_resyncs = skips
+        cluster._wavetank.time.schedule.skips_resyncs = skips
         assert cluster.kubectl.set_load("web", cpu="320m")
         cluster.run_for(1207)
         assert len(cluster.state.pods_of("web")) == 4

@@ -29,7 +29,7 @@ def test_every_state_of_a_timeline_has_its_own_result(app, disturbances):  # noq
 
     execution = new_machine_of_class(Web, Assumptions(("startup", "endpoints")))._wavetank
     results = set()
-    for steps in (disturbances, execution.schedule.play_out()):
+    for steps in (disturbances, execution.time.schedule.play_out()):
         for action in steps:
             execution.advance(action, as_is=True)
             state = execution.run.state

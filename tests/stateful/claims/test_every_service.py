@@ -195,7 +195,7 @@ def test_every_changed_result_is_noticed(tmp_path, base, lag, seed):
             for rule in random.sample(rules, len(rules) // 4):
                 if actions := enabled_actions(rule, machine.state):
                     yield random.choice(actions)
-            yield from execution.schedule.run_for(random.choice((3, 20, 60)))
+            yield from execution.time.schedule.run_for(random.choice((3, 20, 60)))
 
     last, differences, skipped = results(), 0, 0
     for action in steps():

@@ -96,7 +96,7 @@ class ApiCall:
     def wait(self) -> ApiCall:
         """Let time pass until the request has its response or times out. Return this call."""
         timeout = topology_of(control_plane_of(self._execution.run.state)).request_timeout
-        self._execution.run_until(lambda: self._received, self.sent + timeout)
+        self._execution.time.run_until(lambda: self._received, self.sent + timeout)
         return self
 
     def __bool__(self) -> bool:

@@ -105,7 +105,7 @@ class RangeOptions(TypedDict, total=False):
 
 def _time_out(client: EtcdClient, _: object) -> EtcdError:
     """Wait in vain, as the search has decided that a procedure's request or response is lost."""
-    client._execution.run_for(client._timeout)
+    client._execution.time.run_for(client._timeout)
     return TIMED_OUT
 
 
@@ -187,7 +187,7 @@ class EtcdClient:
 
     def compact(self, revision: int) -> CompactReply | EtcdError:
         """Discard the history before a revision."""
-        self._wait(lambda: False, self._execution.clock)  # healthy watches do not lag
+        self._wait(lambda: False, self._execution.time.clock)  # healthy watches do not lag
         return self._send("compact", Compact(revision), CompactReply)
 
     def lease_grant(self, ttl: int, lease: int = 0) -> LeaseGrantReply | EtcdError:
@@ -246,7 +246,7 @@ class EtcdClient:
         return self._execution.run.state
 
     def _deadline(self) -> float:
-        return self._execution.time_in(self._timeout)
+        return self._execution.time.after(self._timeout)
 
     def _send(self, method: str, request: OwnRequest, expected: type[R]) -> R | EtcdError:
         _check_request(method, request)
@@ -280,8 +280,11 @@ class EtcdClient:
         if isinstance(reply, Refused):
             return EtcdError(reply.error)
         if isinstance(reply, LeaseGrantReply | LeaseKeepAliveReply) and reply.ttl:
-            if execution.now > execution.clock and execution.raft_schedule is not None:
-                execution.raft_schedule.note_late_lease(reply.id)
+            if (
+                execution.time.now > execution.time.clock
+                and execution.time.raft_schedule is not None
+            ):
+                execution.time.raft_schedule.note_late_lease(reply.id)
             if clients is not None and task is not None:
                 clients.pauses.note_lease_owner(reply.id, task.client)
         assert isinstance(reply, expected)
@@ -307,7 +310,7 @@ class EtcdClient:
             return
         rules = map(execution.run.model.rule_of, execution.run.actions)
         if not any(each is not None and each.fault for each in rules):
-            deadline = execution.time_in(MAX_ELECTION_SECONDS)
+            deadline = execution.time.after(MAX_ELECTION_SECONDS)
             self._wait(lambda: not needs_ticks(self._state.group), deadline)
             execution.advance_if_enabled(Replicate(), as_is=True)
 
@@ -330,7 +333,7 @@ class EtcdClient:
     def _wait(self, condition: Callable[[], object], deadline: float) -> bool:
         if self._execution.checks.is_checking:
             return bool(condition())
-        return self._execution.run_until(condition, deadline)
+        return self._execution.time.run_until(condition, deadline)
 
     def _reject_in_invariant(self, call: str) -> None:
         if self._execution.checks.is_checking:
@@ -361,8 +364,8 @@ class EtcdWatch:
         """
         _require_seconds("poll: timeout", timeout)
         client = self._client
-        client._wait(self._has_news, self._execution.time_in(timeout))
-        client._wait(lambda: False, self._execution.clock)  # for all that is on its way
+        client._wait(self._has_news, self._execution.time.after(timeout))
+        client._wait(lambda: False, self._execution.time.clock)  # for all that is on its way
         subscription = client._state.client(client._name).watches.get(f"t{self._number}")
         if subscription is None:
             return WatchResponse(self._number, canceled=True)

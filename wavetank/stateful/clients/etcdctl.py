@@ -81,7 +81,7 @@ class EtcdAnswer:
 
 def _lost_reply(etcdctl: Etcdctl, _: object) -> EtcdAnswer:
     execution = etcdctl._execution
-    execution.run_for(COMMAND_TIMEOUT_SECONDS)
+    execution.time.run_for(COMMAND_TIMEOUT_SECONDS)
     return EtcdAnswer(DEADLINE_EXCEEDED)
 
 
@@ -259,8 +259,8 @@ class Etcdctl:
         for name, server in self._plane.servers.items() if restart_api_servers else ():
             if server.cache is not None:
                 inject_extra_fault(self._execution, "crash_api_server", (name,))
-                self._execution.take_fair_steps(
-                    self._execution.schedule.heal([RestartServer(name)])
+                self._execution.time.take_fair_steps(
+                    self._execution.time.schedule.heal([RestartServer(name)])
                 )
         return self._state_of(MemberId(1))
 
@@ -286,7 +286,7 @@ class Etcdctl:
     def _send(self, command: EtcdctlCommand) -> EtcdAnswer:
         execution = self._execution
         deadline = self._plane.clock + COMMAND_TIMEOUT_SECONDS
-        execution.run_until(lambda: resolve_endpoint(self._plane, command.endpoint), deadline)
+        execution.time.run_until(lambda: resolve_endpoint(self._plane, command.endpoint), deadline)
         member = resolve_endpoint(self._plane, command.endpoint)
         if not member or not take_extra_operation(execution, command):
             return self._noted(EtcdAnswer(DEADLINE_EXCEEDED), command.sentence())
@@ -294,7 +294,7 @@ class Etcdctl:
         def answers() -> list[Any]:
             return list(replicated_etcd_of(self._plane).client(ETCDCTL_CLIENT).answers.values())
 
-        execution.run_until(answers, deadline)
+        execution.time.run_until(answers, deadline)
         reply = next(iter(answers()), Refused(0, DEADLINE_EXCEEDED))
         answer = EtcdAnswer(reply.error) if isinstance(reply, Refused) else self._state_of(member)
         return self._noted(answer, command.sentence())

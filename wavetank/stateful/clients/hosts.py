@@ -194,7 +194,7 @@ class Hosts:
             return not plane.is_powered_off(host) and is_reached(host_status(plane, host))
 
         error = ""
-        if not self._execution.run_until(is_done, deadline):
+        if not self._execution.time.run_until(is_done, deadline):
             error = f"after {within} s, {host_status(self._plane, host).why_not_ready}"
         return self._noted(HostAnswer(host, error), f"a user waits until host {host} {goal}")
 

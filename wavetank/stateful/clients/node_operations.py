@@ -143,8 +143,8 @@ def wait_for_operations(
         before, plane = pending, control_plane_of(execution.run.state)
         waits = (each.due - plane.clock for each in pending if each.due is not None)
         deadline = plane.clock + max((0, *waits)) + stall_seconds(plane)
-        execution.run_until(has_progressed, deadline, is_users=True)
-    execution.take_fair_steps(execution.schedule.run_for(0))
+        execution.time.run_until(has_progressed, deadline, is_users=True)
+    execution.time.take_fair_steps(execution.time.schedule.run_for(0))
     result = _describe_outcome(control_plane_of(execution.run.state), started, remaining())
     if not result:
         execution.calls.note_failed_wait(call)

@@ -151,9 +151,9 @@ class Workers:
         execution = self._execution
         deadline = self._plane.clock + checked_count("workers", "within", within)
         error = ""
-        if execution.run_until(lambda: is_reached(worker_status(self._plane, node)), deadline):
+        if execution.time.run_until(lambda: is_reached(worker_status(self._plane, node)), deadline):
             # After a short boot, the pods have their old status until the new kubelet's first turn.
-            execution.take_fair_steps(execution.schedule.work())
+            execution.time.take_fair_steps(execution.time.schedule.work())
         else:
             error = f"after {within} s, {worker_status(self._plane, node).why_not_ready}"
         return self._noted(WorkerAnswer(node, error), f"a user waits until node {node} {goal}")

@@ -40,15 +40,16 @@ def drop_added_checks(execution: Execution[Any]) -> None:
 
 def play_out_recovery(execution: Execution[Any]) -> None:
     """Heal all faults and let the effects play out, while the user's invariants are checked."""
-    run, schedule = execution.run, execution.schedule
+    run = execution.run
+    schedule = execution.time.schedule
 
     def last_deadline() -> int:
         own = execution.own_invariants.last_deadline()
         return max(run.checker.last_deadline(run.readings), own)
 
-    execution.take_fair_steps(schedule.heal())
+    execution.time.take_fair_steps(schedule.heal())
     execution.take_enabled(run.model.recovery(run.state))  # it also ends what no fault has begun
-    execution.take_fair_steps(schedule.play_out(last_deadline))
+    execution.time.take_fair_steps(schedule.play_out(last_deadline))
 
 
 def check_recovered(execution: Execution[Any], steps: int, entries: int) -> str:

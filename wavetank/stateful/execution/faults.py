@@ -102,7 +102,7 @@ def inject_extra_fault(
                 note_disturbed_node(execution, getattr(action, "node", ""))
             return execution.advance_if_enabled(action, as_is=True)
     if row.action is Crash and target:
-        cause = execution.schedule.outages.held.get(Restart(target[0]))
+        cause = execution.time.schedule.outages.held.get(Restart(target[0]))
         if isinstance(cause, Crash) and cause.process != target[0]:
             return True  # on a sole host, it has stopped together with the other replica
     is_prevented = row.action is ExhaustMemory and do_limits_fit(run.state, target)
@@ -116,16 +116,16 @@ def inject_extra_fault(
 def heal_faults(execution: Execution[Any], fault: str | None, target: tuple[Any, ...]) -> bool:
     """End the faults that match, or all if ``fault`` is None. Return whether any was in place."""
     model = execution.run.model
-    schedule = execution.timing
+    schedule = execution.time.timing
     if fault is not None and target:
         _note_target(execution, fault, target)
     limit = None if fault is None else _checked_fault_rule(execution.run, fault, target).fault
     repairs = [
         repair
-        for repair, cause in execution.held_repairs()
+        for repair, cause in execution.time.held_repairs()
         if limit in (None, getattr(model.rule_of(cause), "fault", None)) and _hits(cause, target)
     ]
-    execution.take_fair_steps(schedule.heal(repairs))
+    execution.time.take_fair_steps(schedule.heal(repairs))
     gap = f"heal had no effect: no such {fault} was in place" if fault and not repairs else ""
     note_call(execution.gaps, gap)
     return bool(repairs)

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable, Generator
+from functools import partial
 from typing import Any
 
 from wavetank.core.runs.pending_retries import RetryAllowance, useful_retries
 from wavetank.core.runs.recovery import run_recovery_phase
 from wavetank.core.runs.run import Run
+from wavetank.core.support.errors import BadInput
 from wavetank.core.variants.convergence import MAX_ROUNDS, pending_work
 from wavetank.core.variants.restrictions import cluster_config
 from wavetank.invariants.deadlines.repairs import control_plane_of
@@ -22,9 +25,11 @@ from wavetank.stateful.execution.application_recovery import (
     play_out_recovery,
 )
 from wavetank.stateful.execution.execution import Execution
+from wavetank.stateful.execution.rule_run import RuleRun
 from wavetank.stateful.execution.run_status import RunMode, RunPhase
 from wavetank.stateful.execution.scripts import EntryActionSpan
 from wavetank.stateful.options.definitions import MachineKind
+from wavetank.stateful.options.rule_options import RuleOptions
 
 DEFAULT_ROUNDS = 30
 """The rounds that ``converge`` takes at most, if containers start and stop at once."""
@@ -60,7 +65,23 @@ def end_run(execution: Execution[Any], *, has_played_out: bool = False) -> None:
         converge_before_teardown(execution)
         execution.check_last_action()
     del execution.spans[entries:]
-    execution.tear_down()
+    tear_down(execution)
+
+
+def tear_down(execution: Execution[Any]) -> None:
+    """Run the user's ``teardown`` at the end of a whole run."""
+    execution.begin_teardown()
+    machine = execution.machine
+    teardown: Callable[[Any], object] = type(machine).teardown
+    if execution.time.raft_schedule is not None and execution.definitions.has_teardown:
+        rule_run = RuleRun(execution, teardown, RuleOptions())
+        execution.calls.note_procedure("teardown", rule_run.log)  # so that a report lists its calls
+        result = rule_run.run(partial(teardown, machine), {})
+    else:
+        result = teardown(machine)
+    if result is False or isinstance(result, Generator):
+        what = "returned False" if result is False else "is a generator"
+        raise BadInput(f"{type(machine).__name__}.teardown {what}, which is ignored; use assert")
 
 
 def _recover(execution: Execution[Any]) -> Run[Any]:
@@ -83,7 +104,9 @@ def _recover(execution: Execution[Any]) -> Run[Any]:
         record(action, state)
         execution.check_external_steps()
 
-    recovery = run_recovery_phase(run.checker, run.readings, run.state, check, execution.steps_for)
+    recovery = run_recovery_phase(
+        run.checker, run.readings, run.state, check, execution.time.steps_for
+    )
     if recovery.verdict == "violated":
         record(recovery.actions[-1], recovery.state)
     elif recovery.findings:

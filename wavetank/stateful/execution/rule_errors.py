@@ -52,7 +52,7 @@ class RuleErrors:
         """Return the faults that have not been healed, except those of the rule's own calls."""
         actions = self._execution.run.actions
         injected = (actions[each.step] for each in self._log.injected if each.interruption is None)
-        held = [fault for _, fault in self._execution.held_repairs()]
+        held = [fault for _, fault in self._execution.time.held_repairs()]
         others = dict.fromkeys(e for e in (*actions[: self._first_step], *injected) if e in held)
         return tuple(each.sentence() for each in others)
 
@@ -77,6 +77,6 @@ class RuleErrors:
         if not checker.false_since or any(e.startswith("inject(") for e in self._log.calls):
             return
         open_claims = set(checker.false_since)
-        execution.run_until(
+        execution.time.run_until(
             lambda: open_claims.isdisjoint(checker.false_since), checker.last_deadline()
         )

@@ -163,7 +163,7 @@ def run_script_on_new_machine(
             if not is_done:
                 skipped.append(entry)
         if plays_out:
-            execution.play_out()
+            execution.time.play_out()
         if script.ends:
             end_run(execution)
         elif is_regression_test:
@@ -185,7 +185,7 @@ def _end_regression_test(execution: Execution[Any], *, is_changed: bool) -> None
     If some were skipped, it finishes the work that they did, such as that of a renamed pod.
     """
     if is_changed and execution.fair_time and execution.definitions.kind is MachineKind.CLUSTER:
-        execution.take_fair_steps(execution.schedule.work())
+        execution.time.take_fair_steps(execution.time.schedule.work())
     if execution.kubectl.stats.are_all_rejected:
         raise InvalidScript(execution.kubectl.stats.describe_rejections())
 

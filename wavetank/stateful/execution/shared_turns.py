@@ -67,7 +67,7 @@ class SharedTurns:
         """Return the turns that repeat the last one, which began with these ``readings``."""
         execution = self._execution
         run = execution.run
-        following = execution.schedule.processes_after(first)
+        following = execution.time.schedule.processes_after(first)
         if first.startswith(KUBELET_PREFIX):
             return repeat_heartbeat(before, run.state, first, following)
         claims = execution.own_invariants
@@ -84,7 +84,7 @@ class SharedTurns:
     def _take(self, turns: JointTurns) -> bool:
         """Take the turns, unless a check fails or a deadline begins. Return whether it has."""
         names, transition = turns
-        actions = list(map(self._execution.schedule.turn_of, names))
+        actions = list(map(self._execution.time.schedule.turn_of, names))
         if is_taken := self._execution.take_together(actions, transition):
             self._taken = set(names)
         return is_taken

@@ -63,7 +63,7 @@ class StatesWithEvents:
         """
         state = execution.run.state
         if not isinstance(state, ClusterQueries):
-            if (raft := execution.raft_schedule) is None:
+            if (raft := execution.time.raft_schedule) is None:
                 return state
             if self._state is not state or self._clock != raft.clock:
                 self._state = state

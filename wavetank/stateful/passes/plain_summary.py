@@ -39,7 +39,7 @@ def describe_plain_run(test: str, machine: ModelMachine[Any]) -> str:
     totals = totals_of_run(machine._wavetank)
     totals.counts.add_disturbances(run)
     assumed = ["one placement"]
-    if (schedule := machine._wavetank.raft_schedule) is not None:
+    if (schedule := machine._wavetank.time.raft_schedule) is not None:
         assumed = [f"an election timeout of 1 s ({schedule.ticks_per_second} ticks)"]
     if setup.assumptions is not None:
         assumed.append(setup.assumptions.describe_durations(LUCKIEST) or "durations as declared")

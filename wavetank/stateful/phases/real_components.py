@@ -25,7 +25,7 @@ from wavetank.model.digest import make_caching_digest
 from wavetank.model.interface import Action, Row
 from wavetank.search.timelines.playback import apply_disturbance, settle_and_recover
 from wavetank.search.timelines.timeline import Disturbance, Timeline
-from wavetank.stateful.execution.recovery import converge_before_teardown
+from wavetank.stateful.execution.recovery import converge_before_teardown, tear_down
 from wavetank.stateful.execution.run_failures import failure_from
 from wavetank.stateful.execution.script_replay import new_machine_of_class
 from wavetank.stateful.execution.scripts import (
@@ -118,7 +118,7 @@ def recover_and_tear_down(machine: ClusterMachine[Any], turns: UncachedStepRunne
     execution.end_recovery()
     if execution.definitions.has_teardown:
         converge_before_teardown(execution)
-    execution.tear_down()
+    tear_down(execution)
 
 
 def play_plan(

@@ -162,7 +162,7 @@ class ScheduleSearch:
         checks_model = check_model_given(options.check_model)
         is_about_model = bool(options.defect or checks_model or options.only_invariants)
         claims = user_invariant_checker(checker, True, checks_the_model=is_about_model)
-        is_cluster = execution.raft_schedule is None
+        is_cluster = execution.time.raft_schedule is None
         omits_built_ins = claims is not None and not execution.setup.defers_built_ins
         self.counts = ScheduleCounts(omits_built_ins=omits_built_ins)
         self._session = ShrinkSession(claims or checker)

@@ -161,7 +161,7 @@ def join_node(execution: Execution[Any], node: Node) -> bool | None:
     spare = spare if node in spare else (*spare, node)
     grant = partial(allow_extra_operation, execution.run, AddNode.kind(), spare_nodes=spare)
     has_joined = _take(execution, execution.with_raised_limit(node, grant), AddNode(name))
-    execution.advance_if_enabled(execution.schedule.turn_of(kubelet_process_name(name)))
+    execution.advance_if_enabled(execution.time.schedule.turn_of(kubelet_process_name(name)))
     return has_joined
 
 

@@ -30,7 +30,7 @@ def protect_claim_in_use(execution: Execution[Any], key: str) -> None:
     if name not in plane.processes:
         run = execution.run
         execution.raise_limit(name, lambda: with_extra_controller(run, name))
-    execution.advance_if_enabled(execution.schedule.turn_of(name))
+    execution.advance_if_enabled(execution.time.schedule.turn_of(name))
 
 
 def release_if_unused(execution: Execution[Any], kind: str) -> None:
@@ -45,6 +45,6 @@ def release_if_unused(execution: Execution[Any], kind: str) -> None:
 
 def _take_turn(execution: Execution[Any], name: ProcessName) -> None:
     if name in execution.plane.processes:
-        turn = execution.schedule.turn_of(name)
+        turn = execution.time.schedule.turn_of(name)
         if execution.run.model.why_not(execution.run.state, turn) is None:
             execution.advance_within_call(turn)

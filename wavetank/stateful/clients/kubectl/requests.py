@@ -205,7 +205,7 @@ def _steps_of_request(execution: Execution[Any], name: str) -> Iterator[Action]:
 
         yield from (Replicate(), WorkOff(KUBECTL))
     timeout = 0 if plane.infrastructure is None else topology_of(plane).request_timeout
-    yield from execution.schedule.run_for(MAX_REQUESTS_PER_OPERATION * timeout)
+    yield from execution.time.schedule.run_for(MAX_REQUESTS_PER_OPERATION * timeout)
 
 
 def _inform_admission(execution: Execution[Any], kind: str) -> None:
@@ -214,7 +214,7 @@ def _inform_admission(execution: Execution[Any], kind: str) -> None:
     if kind not in _ADMISSION_KINDS and not plane.stored_objects("ValidatingAdmissionPolicy"):
         return
     if kind in _ADMISSION_CONTROLLERS:
-        turn = execution.schedule.turn_of(_ADMISSION_CONTROLLERS[kind].name)
+        turn = execution.time.schedule.turn_of(_ADMISSION_CONTROLLERS[kind].name)
         if why_not_enabled(execution.run.model, execution.run.state, turn) is None:
             execution.advance_within_call(turn)
     server = plane.connections[KUBECTL]

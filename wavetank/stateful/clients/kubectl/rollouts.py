@@ -43,7 +43,7 @@ def wait_for_rollout(
         return (error := present_error()) is None or error.reason != STILL_WAITING
 
     if timeout is not None:
-        execution.run_until(has_ended, execution.clock + timeout)
+        execution.time.run_until(has_ended, execution.time.clock + timeout)
         return present_error()
     seen: set[Response | None] = set()
 
@@ -53,9 +53,9 @@ def wait_for_rollout(
     while not has_ended() and has_progressed():
         seen.add(present_error())
         plane = control_plane_of(execution.run.state)
-        if not execution.run_until(has_progressed, plane.clock + MAX_STALL_SECONDS):
+        if not execution.time.run_until(has_progressed, plane.clock + MAX_STALL_SECONDS):
             # It may be waiting for any slow workload. Only this rare case reads them all.
-            execution.run_until(has_progressed, plane.clock + stall_seconds(plane))
+            execution.time.run_until(has_progressed, plane.clock + stall_seconds(plane))
     return present_error()
 
 

@@ -33,7 +33,7 @@ class LiveLease(NamedTuple):
 
 def live_leases(execution: Execution[Any]) -> list[LiveLease]:
     """Return the leases that are held now."""
-    is_cluster = execution.raft_schedule is None
+    is_cluster = execution.time.raft_schedule is None
     return list(_lease_objects(execution) if is_cluster else _etcd_leases(execution))
 
 

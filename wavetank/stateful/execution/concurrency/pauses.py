@@ -47,7 +47,7 @@ class Pauses:
         if not self._log.pauses:
             return self._limit
         is_shared = is_renewal and len(self._log.pauses) == len(self.active) == 1
-        return self.active[0].end - self._execution.now if is_shared else 0
+        return self.active[0].end - self._execution.time.now if is_shared else 0
 
     def allowed(self, seconds: float) -> float:
         """Return the length of a planned pause. A trace may be older than the argument."""
@@ -55,7 +55,7 @@ class Pauses:
 
     def begin(self, client: int, seconds: float) -> None:
         """Pause a client."""
-        now = self._execution.now
+        now = self._execution.time.now
         pause = Pause(client, now, now + seconds)
         self._leases[pause] = live_leases(self._execution)
         self._log.pauses.append(pause)
@@ -70,7 +70,7 @@ class Pauses:
     def note_call_of(self, client: int) -> None:
         """Record the leases that a client has lost since its pause, by not renewing them."""
         for pause in [each for each in self._endangered if each.client == client]:
-            seconds = self._execution.clock - int(pause.end)
+            seconds = self._execution.time.clock - int(pause.end)
             for each in expired_leases(self._execution, self._endangered[pause], seconds):
                 self._endangered[pause].remove(each)
                 pause.note_late_expiry(each.name)
@@ -78,17 +78,17 @@ class Pauses:
     def note_point(self, line: Hashable) -> None:
         """Record that a client is at a switch point."""
         for each in self.active:
-            each.note_activity(line, self._execution.now)
+            each.note_activity(line, self._execution.time.now)
 
     def note_timeout(self, call: CallRecord) -> None:
         """Record that a client's wait has lasted until its deadline."""
         for each in self._log.pauses:
-            if each.client != call.client and self._execution.now <= each.end:
+            if each.client != call.client and self._execution.time.now <= each.end:
                 each.waits.setdefault(call.stack, call)
 
     def end_due(self) -> None:
         """End the pauses that are over."""
-        now = self._execution.now
+        now = self._execution.time.now
         if self.active and self._limit is None and self._is_too_costly(self.active[0]):
             for each in self.active:
                 each.cut_short(now)
@@ -104,13 +104,13 @@ class Pauses:
         if pause.calls < MAX_POINTS_IN_PAUSE:
             return False
         longest = max((each.seconds for each in self._leases[pause]), default=0)
-        return pause.start + longest + NOTICE_SECONDS <= self._execution.now < pause.end
+        return pause.start + longest + NOTICE_SECONDS <= self._execution.time.now < pause.end
 
     def _end(self, pause: Pause) -> None:
         self.active.remove(pause)
-        seconds = self._execution.clock - int(pause.start)
+        seconds = self._execution.time.clock - int(pause.start)
         expired = expired_leases(self._execution, self._leases[pause], seconds)
         own = [each for each in expired if self._owners.get(each.id) == pause.client]
-        pause.note_end(self._execution.now, tuple(each.name for each in own or expired))
+        pause.note_end(self._execution.time.now, tuple(each.name for each in own or expired))
         live = live_leases(self._execution)
         self._endangered[pause] = [e for e in live if self._owners.get(e.id) == pause.client]

@@ -69,7 +69,7 @@ class Scheduler:
         self._calls: dict[Task, CallRecord] = {}
         self._numbers: Counter[str] = Counter()
         self._spins = SpinDetector()
-        self._stalls = StallDetector(execution.now)
+        self._stalls = StallDetector(execution.time.now)
         self.pauses = Pauses(execution, log, pause)
         self.origin = rule_run.log.records[-1].stack
         self.running: Task | None = None
@@ -79,12 +79,12 @@ class Scheduler:
         """Return the results of the functions. The first exception of any task is raised here."""
         __tracebackhide__ = True
         execution = self._execution
-        began = execution.now
+        began = execution.time.now
         for function in functions:
             number = self._log.add_client()
             self._queue.append(Task(f"client {number}", number, function, is_background=False))
         clients = tuple(self._queue)
-        raft = execution.raft_schedule
+        raft = execution.time.raft_schedule
         guard = BlockingGuard(self._position_in_own_code, self._rule_run.stop)
         with nullcontext() if raft is None else raft.skipping_idle_ticks(), guard.watching():
             try:
@@ -93,14 +93,14 @@ class Scheduler:
             finally:
                 self.pauses.end_all()
                 self._abandon()
-        self._log.note_duration(execution.now - began)
+        self._log.note_duration(execution.time.now - began)
         return [each.result for each in clients]
 
     def _take_turn(self, task: Task) -> None:
         __tracebackhide__ = True
         self._resume(task)
         if task.has_ended and not task.is_background:
-            self._stalls.note_progress(self._execution.now)
+            self._stalls.note_progress(self._execution.time.now)
             while others := [each for each in self._queue if each.client == task.client]:
                 self._end(others[0])
         self._rule_run.raise_if_stopped()
@@ -158,16 +158,16 @@ class Scheduler:
         while True:
             self.pauses.end_due()
             if self._conditions():
-                execution.step_until(self._have_all_woken, execution.now)
+                execution.time.step_until(self._have_all_woken, execution.time.now)
             if ready := self._ready():
                 return min(ready, key=lambda each: each.is_overtaken)
-            execution.step_until(self._has_one_woken, self._next_stop())
+            execution.time.step_until(self._has_one_woken, self._next_stop())
 
     def _unpaused(self) -> list[Task]:
         return [each for each in self._queue if not self.pauses.is_paused(each.client)]
 
     def _ready(self) -> list[Task]:
-        now = self._execution.now
+        now = self._execution.time.now
         return [each for each in self._unpaused() if each.is_due(now)]
 
     def _conditions(self) -> list[Wait]:
@@ -181,7 +181,7 @@ class Scheduler:
         return all([each.evaluate() for each in self._conditions()])  # noqa: C419
 
     def _next_stop(self) -> float:
-        next_second = self._execution.clock + 1
+        next_second = self._execution.time.clock + 1
         stops = [each.wait.deadline for each in self._unpaused() if each.wait is not None]
         stops += (each.end for each in self.pauses.active)
         if any(each.polled_until > next_second for each in self._conditions()):
@@ -215,7 +215,7 @@ class Scheduler:
         """Let the others run until the condition is true or the time has come. Return which."""
         __tracebackhide__ = True
         task = self._task
-        now = self._execution.now
+        now = self._execution.time.now
         self._log.note_duration(deadline - now)
         self._spins.note_wait(task)
         wait = Wait(deadline, condition, now + MAX_POLLED_SECONDS if is_users else -inf)
@@ -235,7 +235,7 @@ class Scheduler:
     def note_clock_read(self) -> None:
         """Record that the running task has read the clock."""
         if not self._task.is_background:
-            self._stalls.note_clock_read(self._execution.now)
+            self._stalls.note_clock_read(self._execution.time.now)
 
     def last_call(self) -> CallRecord | None:
         """Return the latest call or read of the running task."""
@@ -333,7 +333,7 @@ class Scheduler:
         """Slow down a task that spins, and end the run if no client would ever finish."""
         __tracebackhide__ = True
         task = self._task
-        now = self._execution.now
+        now = self._execution.time.now
         if self.pauses.active or self._rule_run.has_deadline:
             self._stalls.note_progress(now)
         elif not task.is_ending:
@@ -347,7 +347,7 @@ class Scheduler:
     def _stop_if_stuck(self, caller: FrameType) -> None:
         __tracebackhide__ = True
         stalls = self._stalls
-        now = self._execution.now
+        now = self._execution.time.now
         if not all(stalls.is_repeating(each, self._calls.get(each)) for each in self._queue):
             return
         clients = sorted((e for e in self._queue if not e.is_background), key=lambda e: e.client)

@@ -1,0 +1,157 @@
+"""What ``state``, ``run_until``, ``converge`` and ``concurrently`` of a machine do.
+
+``base.py`` declares and documents them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from functools import partial
+from inspect import iscoroutinefunction, isgeneratorfunction, signature
+from types import FrameType
+from typing import TYPE_CHECKING, Any, TypeVar, cast
+
+from wavetank.core.support.errors import BadInput
+from wavetank.core.traces.objects_read import FAILED_WAIT, report_failed_call
+from wavetank.stateful.execution.concurrency.scheduler import BackgroundTask
+from wavetank.stateful.execution.execution import Execution
+from wavetank.stateful.execution.recovery import converge
+from wavetank.stateful.support.pass_warnings import (
+    holds,
+    is_plain_test,
+    note_call,
+    warn_if_test_passes,
+)
+from wavetank.stateful.support.seconds import is_duration, rounded_up
+from wavetank.stateful.support.user_source import is_result_used, users_frame
+from wavetank.stateful.support.uses import Use
+
+if TYPE_CHECKING:
+    from wavetank.stateful.base import ModelMachine
+
+T = TypeVar("T")
+
+
+def read_state_for(execution: Execution[Any], caller: FrameType) -> Any:
+    """Return the state as the code in that frame gets it, and record the read."""
+    __tracebackhide__ = True
+    rule_run = execution.rule_run
+    read = partial(execution.read_state, with_events=True)
+    if rule_run is not None and rule_run.running_clients and rule_run.is_in_own_code:
+        read = partial(rule_run.read_in_client, read, caller)
+    elif rule_run is not None:
+        rule_run.note_read(caller)
+    state = execution.uses.view(read())
+    guard = execution.setup.guard
+    # wavetank's own claims tell the guard what they depend on.
+    if guard is None or caller.f_globals.get("__name__", "").startswith("wavetank."):
+        return state
+    return guard.view(state)
+
+
+def wait_until(machine: ModelMachine[Any], condition: Callable[..., object], within: float) -> bool:
+    """Wait for a condition of the user's. Return whether it became true in time."""
+    __tracebackhide__ = True
+    if not callable(condition):
+        raise BadInput(
+            f"run_until: expected a function such as `lambda state: ...`, not {condition!r:.60}"
+        )
+    execution = machine._wavetank
+    takes_state = bool(signature(condition).parameters)
+    deadline = execution.time.after(validate_seconds("run_until", within))
+
+    def is_met() -> bool:
+        return (
+            holds(machine, condition, machine.state) if takes_state else holds(machine, condition)
+        )
+
+    # A client in the condition may have waited for etcd. A paused client looks late.
+    has_own_clients = getattr(execution.run.config, "own_clients", False)
+    may_be_late = has_own_clients and execution.running_clients is None
+    was_met = _wait_for(execution, is_met, deadline)
+    if not was_met or (may_be_late and execution.time.clock > deadline):
+        _note_failed_wait(execution, within)
+        return False
+    note_call(execution.gaps, "")
+    return True
+
+
+def wait_for_convergence(execution: Execution[Any], max_rounds: int) -> bool:
+    """Heal all faults and let the system converge. Return whether it has."""
+    execution.uses.note(Use.PODS)
+    if execution.setup.watcher is not None and is_result_used(users_frame()):
+        execution.needs_whole_cluster("asks whether all workloads converge")
+    is_converged = converge(execution, max_rounds)
+    if not is_converged:
+        report_failed_call(FAILED_WAIT, execution.run.state, "converge")
+    note_call(execution.gaps, "" if is_converged else "converge timed out; assert its result")
+    execution.note_read()
+    return is_converged
+
+
+def run_concurrently(
+    machine: ModelMachine[Any], functions: Sequence[Callable[[], T]], pause: float | None
+) -> list[T]:
+    """Run functions as the clients of the present procedure, and return their results."""
+    __tracebackhide__ = True
+    rule_run = machine._wavetank.rule_run
+    if rule_run is None or not rule_run.may_run_clients:
+        raise BadInput(
+            "concurrently: call it in a @procedure; in one of its clients, use in_background"
+        )
+    for each in functions:
+        _require_plain_function("concurrently", each)
+    limit = None if pause is None else rounded_up(validate_seconds("concurrently: pause", pause))
+    if is_plain_test(machine):
+        warn_if_test_passes(machine, "a plain test tries only one schedule of concurrently")
+    return cast("list[T]", rule_run.run_clients(functions, limit))
+
+
+def start_in_background(
+    execution: Execution[Any], function: Callable[[], object]
+) -> BackgroundTask:
+    """Start a task of the client whose turn it is."""
+    clients = execution.running_clients
+    if clients is None:
+        raise BadInput("in_background: call it in a function that concurrently runs")
+    _require_plain_function("in_background", function)
+    return clients.start(function)
+
+
+def _wait_for(execution: Execution[Any], is_met: Callable[[], bool], deadline: float) -> bool:
+    """Wait for a user's condition, and call it here, so that a report sees its queries."""
+    __tracebackhide__ = True
+    if execution.running_clients is not None:
+        return execution.time.run_until(is_met, deadline, is_users=True)
+    step = execution.time.stepper(deadline, is_users=True)
+    while not is_met():
+        if not step():
+            return False
+    return True
+
+
+def _note_failed_wait(execution: Execution[Any], within: float) -> None:
+    execution.calls.note_failed_wait("run_until")
+    report_failed_call(FAILED_WAIT, execution.run.state, "run_until", within)
+    note_call(execution.gaps, "run_until timed out; assert its result")
+
+
+def validate_seconds(method: str, seconds: float) -> float:
+    """Return the argument of a method, or raise ``BadInput`` if it is no duration."""
+    if not is_duration(seconds):
+        raise BadInput(f"{method}: expected seconds, 0 or more, found {seconds!r:.60}")
+    return seconds
+
+
+def _require_plain_function(method: str, function: object) -> None:
+    if not callable(function) or iscoroutinefunction(function) or isgeneratorfunction(function):
+        raise BadInput(
+            f"{method}: expected a function without yield or async, such as self.work or "
+            f"partial(self.work, 1), found {function!r:.60}"
+        )
+    try:
+        signature(function).bind()
+    except TypeError as error:
+        raise BadInput(f"{method}: {error}; pass it with functools.partial") from None
+    except ValueError:  # a built-in function has no signature
+        pass

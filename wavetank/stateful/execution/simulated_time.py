@@ -1,0 +1,224 @@
+"""The simulated time of one run: its clock, its fair schedule, and the waits of the user's code."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from functools import partial
+from math import inf
+from typing import TYPE_CHECKING, Any
+
+from hypothesis.errors import InvalidDefinition
+
+from wavetank.core.runs.fair_schedule import FairSchedule
+from wavetank.core.support.errors import BadInput
+from wavetank.model.cluster.clock import PassTime
+from wavetank.model.interface import Action
+from wavetank.stateful.execution.run_status import RunPhase
+from wavetank.stateful.execution.shared_turns import SharedTurns
+from wavetank.stateful.execution.step_runners import RealProgramSchedule
+from wavetank.stateful.options.definitions import MachineKind
+from wavetank.stateful.support.pass_warnings import is_plain_test
+from wavetank.stateful.support.seconds import rounded_up
+
+if TYPE_CHECKING:
+    from wavetank.core.runs.raft_schedule import RaftSchedule
+    from wavetank.stateful.execution.execution import Execution
+
+RAFT_PLAY_OUT_SECONDS = 3
+"""The time in which a fault has its effects in ``raft`` or ``etcd``: more than an election."""
+
+
+class SimulatedTime:
+    """The time of an ``execution``, which takes the steps in which it passes.
+
+    A Kubernetes machine has a ``schedule``, and one of ``raft`` or ``etcd`` a ``raft_schedule``.
+    """
+
+    def __init__(self, execution: Execution[Any]) -> None:
+        self._execution = execution
+        self._schedule = self._new_schedule()
+        self.raft_schedule = self._new_raft_schedule()
+        self._last_deadline: float = 0
+
+    def _new_schedule(self) -> FairSchedule | None:
+        execution = self._execution
+        if execution.definitions.kind is not MachineKind.CLUSTER:
+            return None
+        is_real = execution.plane.config.real_components
+        schedule_class = RealProgramSchedule if is_real else FairSchedule
+        schedule = schedule_class(execution.run.model, lambda: execution.run.state)
+        schedule.share_memos(lambda state: execution.step_cache.memo_of(state))
+        schedule.observes_listening = True
+        # A search injects faults at each timer, and the checker's deadlines count time up to one.
+        schedule.skips_resyncs = is_plain_test(execution.machine) and all(
+            each.within_seconds is None for each in execution.run.checker.invariants
+        )
+        schedule.limit_jump = self._limit_jump
+        schedule.routes_before_ready = execution.definitions.has_request_claim and not is_real
+        schedule.outages.durations = execution.setup.fault_seconds
+        return schedule
+
+    @property
+    def schedule(self) -> FairSchedule:
+        assert self._schedule is not None
+        return self._schedule
+
+    def _new_raft_schedule(self) -> RaftSchedule | None:
+        execution = self._execution
+        model = execution.run.model
+        components = {each.name for each in model.components}
+        if "raft" not in components or "kube" in components:
+            return None
+        from wavetank.core.runs.raft_schedule import RaftSchedule  # not needed for Kubernetes
+
+        return RaftSchedule(model, lambda: execution.run.state)
+
+    @property
+    def timing(self) -> FairSchedule | RaftSchedule:
+        """The schedule that passes time and heals faults. Raises ``BadInput`` if there is none."""
+        schedule = self._schedule or self.raft_schedule
+        if schedule is None:
+            raise BadInput(
+                "run_for, run_until and heal need RaftMachine, EtcdMachine, KubeMachine, "
+                "NetworkMachine or FullMachine"
+            )
+        return schedule
+
+    def held_repairs(self) -> Iterable[tuple[Action, Action]]:
+        """Return each repair that the schedule withholds, with its fault."""
+        if self.raft_schedule is not None:
+            return self.raft_schedule.held
+        return () if self._schedule is None else self._schedule.outages.held.items()
+
+    @property
+    def clock(self) -> int:
+        """The simulated seconds, or 0 in a model without time."""
+        if self._schedule is not None:
+            return self.cluster_clock()
+        return 0 if self.raft_schedule is None else self.raft_schedule.clock
+
+    @property
+    def now(self) -> float:
+        """The clock, with the fraction of a second for which the user's code has waited."""
+        return max(self.clock, self._last_deadline)
+
+    def after(self, seconds: float) -> float:
+        """Return the time at which a wait of that many seconds ends."""
+        return self.now + rounded_up(seconds)
+
+    def cluster_clock(self) -> int:
+        """Return the seconds by which deadlines are measured."""
+        if self._schedule is None:
+            raise InvalidDefinition(
+                "@within_seconds needs KubeMachine, NetworkMachine or FullMachine"
+            )
+        return self._execution.plane.clock
+
+    def _limit_jump(self, seconds: int) -> int:
+        """Return how many of these seconds may pass at once, so that a deadline sees each."""
+        execution = self._execution
+        own = execution.own_invariants
+        seconds = execution.run.checker.steady_seconds(
+            execution.run.readings, execution.run.state, seconds
+        )
+        is_checking = not execution.checks.is_paused and execution.phase > RunPhase.CONSTRUCTING
+        if not (own.has_deadlines and is_checking):
+            return seconds
+        execution.check_last_action()
+        if execution.checks.invariants_act:  # they cannot be evaluated in advance
+            return max(seconds - 1, 1) if own.false_since else seconds
+        with execution.checks.looking_ahead():
+            return own.limit_jump(execution.machine, execution.checks.is_initialized, seconds)
+
+    def steps_for(self, action: Action) -> Iterable[Action]:
+        """Return the steps to take for an action. With fair time, work comes before waiting."""
+        execution = self._execution
+        if execution.fair_time and self._schedule:
+            return self.schedule.fairly(action)
+        if execution.rule_run is not None and isinstance(action, PassTime):
+            return execution.rule_run.pass_time(action.seconds)
+        return (action,)
+
+    def note_step(self, before: Any, action: Action) -> None:
+        """Inform the schedule of the step that was just taken from the state ``before``."""
+        if schedule := self._schedule or self.raft_schedule:
+            schedule.note(before, action, self._execution.run.state)
+
+    def call_before_it_passes(self, listener: Callable[[int], int] | None) -> None:
+        """Let a listener act, and limit the seconds, before the schedule passes any."""
+        if schedule := self._schedule or self.raft_schedule:
+            schedule.before_time_passes = listener
+
+    # Waiting.
+
+    def take_fair_steps(self, steps: Iterable[Action]) -> None:
+        """Take the steps that the fair schedule yields."""
+        advance = self._fair_advance()
+        for action in steps:
+            advance(action)
+
+    def _fair_advance(self) -> Callable[[Action], None]:
+        """Return what takes the steps of a wait in which no condition of the user's is read."""
+        execution = self._execution
+        if self._schedule is None or not is_plain_test(execution.machine):
+            return partial(execution.advance, as_is=True)
+        return SharedTurns(execution).advance
+
+    def run_for(self, seconds: float) -> None:
+        """Wait for that many seconds."""
+        __tracebackhide__ = True
+        if seconds and (clients := self._execution.running_clients) is not None:
+            clients.wait(None, self.after(seconds), is_users=False)
+        else:
+            self.step_until(lambda: False, self.after(seconds))
+
+    def run_until(
+        self, condition: Callable[[], object], deadline: float, *, is_users: bool = False
+    ) -> bool:
+        """Wait until the condition is true or the time has come. Return which it was.
+
+        A client lets the others run meanwhile. A condition that ``is_users`` sees every state.
+        """
+        __tracebackhide__ = True
+        clients = self._execution.running_clients
+        if clients is None or deadline <= self.now or self._execution.checks.is_checking:
+            return self.step_until(condition, deadline, is_users=is_users)
+        return self.step_until(condition, self.now, is_users=is_users) or clients.wait(
+            condition, deadline, is_users=is_users
+        )
+
+    def step_until(
+        self, condition: Callable[[], object], deadline: float, *, is_users: bool = False
+    ) -> bool:
+        """Take fair steps until the condition is true or the time has come. Return which it was."""
+        __tracebackhide__ = True
+        step = self.stepper(deadline, is_users=is_users)
+        while not condition():
+            if not step():
+                return False
+        return True
+
+    def stepper(self, deadline: float, *, is_users: bool) -> Callable[[], bool]:
+        """Return a function that takes the next fair step of a wait, or is false at its end."""
+        steps = self.timing.run_for(max(int(deadline) - self.clock, 0))
+        advance = partial(self._execution.advance, as_is=True) if is_users else self._fair_advance()
+
+        def step() -> bool:
+            __tracebackhide__ = True
+            seen = self.now if is_users else inf
+            if (action := next(steps, None)) is None:
+                self._last_deadline = max(self._last_deadline, deadline)
+                return self.now > seen  # an idle etcd takes no steps
+            advance(action)
+            return True
+
+        return step
+
+    def play_out(self) -> None:
+        """Take fair steps until the faults have had their effects, and deadlines are decided."""
+        if self._schedule is not None:
+            self.take_fair_steps(
+                self._schedule.play_out(self._execution.own_invariants.last_deadline)
+            )
+        elif self.raft_schedule is not None:
+            self.take_fair_steps(self.raft_schedule.run_for(RAFT_PLAY_OUT_SECONDS))
