@@ -111,7 +111,7 @@ def test_a_rule_that_assumes_a_fault_is_left_to_the_other_runs():
         def after_a_fault(self):
             assume(self._wavetank.case.sequence is None)
 
-    assert run(Assuming, stateful_step_count=5, max_examples=3, derandomize=True).runs
+    assert run(Assuming, stateful_step_count=5, max_examples=3, derandomize=True).counts.runs
 
 
 def test_a_single_procedure_has_no_sequences():

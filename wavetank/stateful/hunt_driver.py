@@ -11,7 +11,7 @@ from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
 from wavetank.search.hunts.other_drivers import BudgetMeter, ScenarioInterleaver
 from wavetank.stateful.any_model import machine_for, run_machine
-from wavetank.stateful.passes.statistics import reset_totals
+from wavetank.stateful.passes.statistics import withdraw_totals
 from wavetank.stateful.support.overhead import reduced_gc_frequency, skip_wavetank_constant_scan
 
 
@@ -53,5 +53,5 @@ def drive_machine(
         last: Run[Any] = over.args[0]
         return last if last.findings else None
     finally:
-        reset_totals(machine)  # the hunt has its own summary
+        withdraw_totals(machine)  # the hunt has its own summary
     return None

@@ -133,7 +133,7 @@ def test_an_interrupted_search_is_undecided_and_keeps_the_deviation(scaling, mon
     def interrupt(*_):
         raise KeyboardInterrupt
 
-    monkeypatch.setattr(deviations, "_find_without", interrupt)
+    monkeypatch.setattr(deviations, "find_failure", interrupt)
     error = failure_of(scaling)
     assert isinstance(error, InvariantViolation)
     assert section(error, "Bug or design change")[0].startswith("undecided: ")

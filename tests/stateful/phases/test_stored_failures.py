@@ -128,7 +128,7 @@ def in_walk(app):
 def in_built_in_walk(_app):
     class Broken(RaftMachine):
         defect = "R3"
-        only_invariants = ["guarantee"]
+        only_invariants = ["guarantees"]
         hunt_steps = 200_000
 
     return Broken

@@ -40,9 +40,8 @@ from wavetank.stateful.passes.statistics import (
     count_run,
     count_user_code,
     counting_totals,
-    totals_of,
 )
-from wavetank.stateful.phases.context import MachineTest
+from wavetank.stateful.phases.context import MachineTest, current_test
 from wavetank.stateful.phases.real_components import (
     checker_for_real_programs,
     manifests_digest,
@@ -127,7 +126,7 @@ class _RealMachineTest:
 
     def _add_notes(self, notes: Iterable[str]) -> None:
         each = ", ".join(f"{name} {self._requests[name]:,}" for name in self._components)
-        totals = totals_of(self._test, self._setup)
+        totals = current_test(self._machine).totals_under(self._setup)  # that of its instances
         total = self._requests.total()
         summary = (
             f"real components of Kubernetes {self._release.version} (seed {self._seed}, no "

@@ -144,8 +144,8 @@ class SimulatedTime:
         if schedule := self._schedule or self.raft_schedule:
             schedule.note(before, action, self._execution.run.state)
 
-    def call_before_it_passes(self, listener: Callable[[int], int] | None) -> None:
-        """Let a listener act, and limit the seconds, before the schedule passes any."""
+    def call_before_it_passes(self, listener: Callable[[int], Action | int] | None) -> None:
+        """Let a listener choose a fault, or limit the seconds, before the schedule passes any."""
         if schedule := self._schedule or self.raft_schedule:
             schedule.before_time_passes = listener
 

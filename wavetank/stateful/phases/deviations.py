@@ -22,7 +22,7 @@ from wavetank.invariants.invariant import Invariant, InvariantViolation, Kind, L
 from wavetank.invariants.plurals import format_count
 from wavetank.stateful.execution.scripts import is_test_failure
 from wavetank.stateful.options.definitions import definitions_of
-from wavetank.stateful.passes.statistics import MachineTotals, reset_totals
+from wavetank.stateful.passes.statistics import MachineTotals
 from wavetank.stateful.phases.case_failures import SearchFailure
 from wavetank.stateful.phases.context import MachineTest, running
 from wavetank.stateful.phases.searches import find_failure
@@ -112,7 +112,7 @@ def _search_on(search: DeviationSearch, failed: dict[Invariant, str], wanted: se
     while failed.keys() - search.deviations.keys():
         search.deviations |= failed
         test = test.without_checks(each.name for each in failed)
-        reset_totals(test.machine)
+        test.reset_totals()
         with running(test):
             failure = find_failure(test, wanted)
         if failure is None:

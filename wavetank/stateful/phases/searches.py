@@ -18,7 +18,7 @@ from hypothesis.errors import UnsatisfiedAssumption
 from wavetank.core.support.errors import BadInput
 from wavetank.search.reduction.reads import OutsideSlice
 from wavetank.stateful.execution.scripts import is_test_failure
-from wavetank.stateful.passes.statistics import reset_totals
+from wavetank.stateful.options.definitions import MachineKind
 from wavetank.stateful.phases.assumptions import failure_in_timelines, repeat_timeline
 from wavetank.stateful.phases.case_failures import SearchFailure
 from wavetank.stateful.phases.context import MachineTest
@@ -89,6 +89,8 @@ def find_failure(test: MachineTest, wanted: settings) -> SearchFailure | None:
 
 def _construct_first_instance(test: MachineTest) -> None:
     """Let ``__init__`` set options and write manifests, which decide what searches apply."""
+    if test.definitions.kind is MachineKind.ANY_MODEL:  # it has no options
+        return
     try:
         with suppress(UnsatisfiedAssumption):
             test.new_template()
@@ -113,7 +115,7 @@ def _repeat(
         if failure is not None and failure.is_counterexample and not test.uses.has_wrong_start:
             return failure
     test.allow(allowed)
-    reset_totals(test.machine)
+    test.reset_totals()
     return None
 
 
@@ -131,7 +133,7 @@ def _new_failure(
             store.save(FailureRecord(search.name, test.uses.allowed, failure.case))
         return failure
     if test.widen():
-        reset_totals(test.machine)
+        test.reset_totals()
         return _new_failure(test, wanted, searches, store)
     add_controllers_to_summary(test)
     return None

@@ -27,7 +27,7 @@ from wavetank.stateful.execution.scripts import (
     MachineScript,
     is_test_failure,
 )
-from wavetank.stateful.passes.statistics import count_timeline, restart_counts
+from wavetank.stateful.passes.statistics import count_timeline
 from wavetank.stateful.phases.timeline_target import MachineTimelineTarget
 from wavetank.stateful.support.overhead import reset_hypothesis_targets
 from wavetank.stateful.support.side_effects import SharedState, capture_output
@@ -103,14 +103,13 @@ def start_worker(
 
     def play(visit: Visit) -> PassReport | None:
         player, assumptions = VisitPlayer(visit, known, None, explored), visit.timeline.assumptions
-        totals = restart_counts(machine._wavetank)
-        availability = test.restart_availability()
+        test.restart_in_worker()
         try:
             failure = play_on_new_instance(machine, known, player.play, is_counted, assumptions)
         except BaseException:  # the test's process will raise it again
             return None
         if failure is not None or has_output() or shared.has_changed() or test.uses.new:
             return None
-        return PassReport(player.result, totals, availability)
+        return PassReport(player.result, test.totals, test.availability)
 
     return play
