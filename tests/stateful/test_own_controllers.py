@@ -32,6 +32,15 @@ TestStores = Stores.TestCase
 TestStores.settings = settings(max_examples={examples}, stateful_step_count={steps}, deadline=None)
 """
 
+PROFILE = """
+from hypothesis import Phase, settings
+from hypothesis.database import DirectoryBasedExampleDatabase
+
+database = DirectoryBasedExampleDatabase("examples")
+settings.register_profile("stored", database=database, derandomize=False, phases={phases})
+settings.load_profile("stored")
+"""
+
 ONE_ROOT = """
     @invariant()
     def one_root_each(self):
@@ -97,6 +106,28 @@ def test_a_fault_in_the_first_reconcile_is_found_and_replays(
     result = run(f'    faults = {{"crash_process": 1}}\n    user_operations = []\n{options}', base)
     result.stdout.fnmatch_lines(["*ConfigMap default/main-b is missing*"])
     assert "still violated" in wavetank(*replay_arguments(result)).stdout
+
+
+@pytest.mark.parametrize(
+    ("mistake", "body", "message"),
+    [
+        (
+            "creates the second with the first",
+            '    faults = {"crash_process": 1}\n    user_operations = []',
+            "*ConfigMap default/main-b is missing*",
+        ),
+        ("creates two roots", CLAIMS_ABOUT_WEB + ONE_ROOT, "one_root_each is violated*"),
+    ],
+    ids=["built-in invariant", "claim"],
+)
+def test_a_failure_returns_from_the_example_database(run, tmp_path, mistake, body, message):
+    write_project(tmp_path, mistake, has_web=True)
+    conftest = tmp_path / "conftest.py"
+    conftest.write_text(PROFILE.format(phases="list(Phase)"))
+    run(body).stdout.fnmatch_lines([message])
+    assert any(b'["controllers"' in each.read_bytes() for each in tmp_path.glob("examples/*/*"))
+    conftest.write_text(PROFILE.format(phases="[Phase.reuse]"))
+    run(body).stdout.fnmatch_lines([message])
 
 
 def test_the_search_obeys_the_faults_and_is_named_in_the_summary(run, tmp_path):
