@@ -1,5 +1,6 @@
 """A failure of any search is one record in the example database, which is tried first."""
 
+from contextlib import ExitStack
 from unittest import SkipTest
 
 import pytest
@@ -9,6 +10,8 @@ from hypothesis.database import InMemoryExampleDatabase
 from hypothesis.stateful import invariant, rule, run_state_machine_as_test
 
 from tests.stateful.apps import deployment
+from tests.stateful.phases.test_walks import PRE_VOTE_IS_RECORDED
+from wavetank.core.defects.source_edit import apply_edits
 from wavetank.core.support.secret_texts import HIDDEN_IN_TRACES
 from wavetank.search.timelines.search import STAGE_SHARES, SearchStage
 from wavetank.stateful import EtcdMachine, KubeMachine, RaftMachine, procedure, runner
@@ -25,6 +28,19 @@ class Bug:
     """Stands for the code under test, which can be repaired while the machine stays the same."""
 
     is_present = True
+    edits = ExitStack()
+
+    @classmethod
+    def repair(cls):
+        cls.is_present = False
+        cls.edits.close()
+
+
+@pytest.fixture
+def bug_in_model():
+    with Bug.edits:
+        Bug.edits.enter_context(apply_edits([PRE_VOTE_IS_RECORDED]))
+        yield
 
 
 @pytest.fixture(autouse=True)
@@ -127,9 +143,7 @@ def in_walk(app):
 
 def in_built_in_walk(_app):
     class Broken(RaftMachine):
-        defect = "R3"
-        only_invariants = ["guarantees"]
-        hunt_steps = 200_000
+        hunt_steps = 20_000
 
     return Broken
 
@@ -161,23 +175,24 @@ MACHINES = {
 def test_a_failure_returns_without_a_search_until_it_is_repaired(
     search, app, database, monkeypatch, request
 ):
-    if search == "walk for all invariants":
+    if search.startswith("walk"):
         request.getfixturevalue("no_shipped_traces")
+    if search == "walk for the built-in invariants":
+        request.getfixturevalue("bug_in_model")
     machine = MACHINES[search](app)
     fails(machine, database)
-    (record,) = entries(database)
-    assert f'["{search}"'.encode() in record
-    assert b"tr0ub4dor" not in record
+    stored = entries(database)
+    assert all(f'["{search}"'.encode() in each for each in stored) and stored
+    assert not any(b"tr0ub4dor" in each for each in stored)
 
     forbid_searches(monkeypatch)
     fails(machine, database)
     fails(machine, database, phases=ONLY_STORED)
-    assert entries(database) == [record]
+    assert entries(database) == stored
 
-    if machine.defect is None:
-        Bug.is_present = False
-        run(machine, database, phases=ONLY_STORED)
-        assert not entries(database)
+    Bug.repair()
+    run(machine, database, phases=ONLY_STORED)
+    assert not entries(database)
 
 
 def test_a_record_of_one_way_to_start_a_test_serves_the_other(app, database, monkeypatch):

@@ -5,7 +5,7 @@ of the runs, so only a quarter have three given rules. The built-in rules take a
 and their faults make many of the other calls time out.
 
 A *sequence* is a test case of the machine that draws its rules in another way. Its first draw is a
-mark, by which a blob of ``@reproduce_failure`` and a stored failure are known to be one.
+mark, by which a blob of ``@reproduce_failure`` is known to be one.
 """
 
 from __future__ import annotations
@@ -38,9 +38,10 @@ def has_sequences(machine: MachineClass) -> bool:
 
 
 def begin_sequence(machine: ModelMachine[Any], data: Any) -> RuleSequence | None:
-    """Make the present case a sequence, if the runner wants one or the case was stored as one."""
-    is_marked = _MARK in (getattr(data, "prefix", None) or ())[:1]
-    if not (is_marked or machine._wavetank_test.random_runs.wants_sequences):
+    """Make the present case a sequence, if the runner wants one or its blob has the mark."""
+    test = machine._wavetank_test
+    is_marked = test.has_blob and _MARK in data.prefix[:1]
+    if not (is_marked or test.random_runs.wants_sequences):
         return None
     data.draw(st.integers(_MARK, _MARK))
     sequence = RuleSequence(machine, Random(data.draw(st.binary(min_size=8, max_size=8))))

@@ -52,23 +52,16 @@ class RandomRunPlan:
             self.default_share = SHARE_WITH_RULES
 
     @contextmanager
-    def as_sequences(self) -> Iterator[None]:
-        """Make the runs of the block sequences of the user's rules."""
-        self.wants_sequences = True
-        try:
-            yield
-        finally:
-            self.wants_sequences = False
-
-    @contextmanager
-    def on_slice(self, text: str) -> Iterator[None]:
-        """Put the runs of the block on another slice."""
+    def making(self, slice_text: str, *, sequences: bool = False) -> Iterator[None]:
+        """Put the runs of the block on this slice, and make them ``sequences`` or not."""
         planned = self.slice
-        self.slice = text
+        self.slice = slice_text
+        self.wants_sequences = sequences
         try:
             yield
         finally:
             self.slice = planned
+            self.wants_sequences = False
 
     def use_whole_cluster(self) -> None:
         """Put all later runs on the whole cluster."""

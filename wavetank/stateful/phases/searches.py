@@ -80,10 +80,10 @@ def find_failure(test: MachineTest, wanted: settings) -> SearchFailure | None:
                 return failure
             store.clear()
 
-    if Phase.generate in wanted.phases or test.has_blob:
+    if Phase.generate in wanted.phases:
         return _new_failure(test, wanted, searches, store)
     if record is None and RANDOM_RUNS in searches:
-        return RANDOM_RUNS.find(test, wanted)  # Hypothesis skips a test that has nothing to run
+        return RANDOM_RUNS.find(test, wanted)  # Hypothesis repeats a blob, or else skips the test
     return None
 
 
