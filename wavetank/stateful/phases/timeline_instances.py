@@ -27,7 +27,7 @@ from wavetank.stateful.execution.scripts import (
     MachineScript,
     is_test_failure,
 )
-from wavetank.stateful.passes.statistics import count_timeline, restart_counts
+from wavetank.stateful.passes.statistics import count_timeline
 from wavetank.stateful.phases.timeline_target import MachineTimelineTarget
 from wavetank.stateful.support.overhead import reset_hypothesis_targets
 from wavetank.stateful.support.side_effects import SharedState, capture_output
@@ -58,7 +58,7 @@ def play_on_new_instance(
     machine = new_replay_machine(original, script)
     on_start(machine)
     if is_counted and original._wavetank_test.options.margins:
-        _attach_meters(machine, original._wavetank_test.timelines.availability)
+        _attach_meters(machine, original._wavetank_test.availability)
     target = MachineTimelineTarget(machine, step_cache)
     try:
         with suppress(UnsatisfiedAssumption, InvalidScript):
@@ -103,14 +103,13 @@ def start_worker(
 
     def play(visit: Visit) -> PassReport | None:
         player, assumptions = VisitPlayer(visit, known, None, explored), visit.timeline.assumptions
-        totals = restart_counts(machine._wavetank)
-        availability = test.timelines.restart_measurement()
+        test.restart_in_worker()
         try:
             failure = play_on_new_instance(machine, known, player.play, is_counted, assumptions)
         except BaseException:  # the test's process will raise it again
             return None
         if failure is not None or has_output() or shared.has_changed() or test.uses.new:
             return None
-        return PassReport(player.result, totals, availability)
+        return PassReport(player.result, test.totals, test.availability)
 
     return play
