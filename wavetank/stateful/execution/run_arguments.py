@@ -134,7 +134,8 @@ class RunArguments:
         def pick(bundle: Bundle[Any]) -> ResultId:
             if not (drawable := self.bundles.drawable(bundle)):
                 source.mark_invalid(f"{bundle!r} has nothing to draw")
-            return drawable[source.draw_integer(0, len(drawable) - 1)]
+            position: int = source.draw_integer(0, len(drawable) - 1)
+            return drawable[position]
 
         return self._draw(strategy, source, pick)
 

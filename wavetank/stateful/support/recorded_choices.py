@@ -85,10 +85,11 @@ class RecordingData(_SeparateData):
     draw_bytes = partialmethod(_choose, "draw_bytes")
 
 
-def data_class(mixin: type[_SeparateData]) -> Any:
+def data_class(mixin: type) -> Any:
     """Return the subclass of ``ConjectureData`` that has the methods of ``mixin``."""
     classes = type(current_build_context().data).__mro__
-    return _mixed(mixin, next(each for each in classes if not issubclass(each, _SeparateData)))
+    base: type = next(each for each in classes if not issubclass(each, _SeparateData))
+    return _mixed(mixin, base)
 
 
 @cache
