@@ -323,6 +323,11 @@ MACHINES = """
         @rule(pod=pods)
         def inspect(self, pod):
             assert self.state.get("Pod", pod.metadata.name).spec != pod.spec
+
+    class LogsIn(Web):
+        @rule(word=st.just("marker-1".upper()))
+        def log_in(self, word):
+            assert not word
     """
 
 
@@ -338,6 +343,18 @@ def assert_still_violated(path, folder):
     again = run_pytest_in_fork(folder, str(path))
     again.assert_outcomes(failed=1)
     assert "still violated" in str(again.stdout)
+
+
+def test_a_value_that_only_a_rules_argument_repeats_is_written_nowhere(tmp_path):
+    secret = "{apiVersion: v1, kind: Secret, metadata: {name: db}, stringData: {a: MARKER-1}}"
+    Path("app.yaml").write_text(f"{APP.replace('KIND', 'Deployment')}---\n{secret}\n")
+    Path("test_web.py").write_text(f"{dedent(MACHINES)}\nTestWeb = LogsIn.TestCase\n")
+    done = run_pytest_in_fork(tmp_path, "--tank-save", "traces", "test_web.py::TestWeb")
+    done.assert_outcomes(failed=1)
+    assert "WAVETANK_SAVE_SECRETS" in str(done.stdout)
+    assert "MARKER" not in str(done.stdout)
+    written = (each for each in tmp_path.rglob("*") if each.is_file() and each.name != "app.yaml")
+    assert not [each for each in written if b"MARKER" in each.read_bytes()]
 
 
 @pytest.mark.parametrize("machine", ["Drawn", "Bundled"])

@@ -19,10 +19,9 @@ from wavetank.stateful.differences.history import RunHistory
 from wavetank.stateful.differences.silent_nodes import unnoticed_silences
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.execution.run_status import RunPhase
-from wavetank.stateful.execution.scripts import (
-    MachineFailure,
-)
+from wavetank.stateful.execution.scripts import MachineFailure, RuleInvocation
 from wavetank.stateful.execution.unsimulated_use import unsimulated_causes
+from wavetank.stateful.support.draws import describe_arguments
 from wavetank.stateful.support.pass_warnings import is_plain_test
 
 
@@ -42,6 +41,7 @@ def failure_from(execution: Execution[Any], error: BaseException) -> MachineFail
     """Return the failure that an exception stands for. Call this before the run's cleanup."""
     is_built_in = isinstance(error, InvariantViolation) and bool(execution.run.findings)
     add_field_hint(error, partial(_helper_hint, execution))
+    _hide_secrets_in_arguments(execution)
     name = execution.run.findings[0].invariant.name if is_built_in else execution.running
     ends = execution.phase in (RunPhase.NOT_RECOVERED, RunPhase.TEARDOWN)
     if raised := invariant_that_raised(error, execution.run.checker.invariants):
@@ -66,6 +66,14 @@ def failure_from(execution: Execution[Any], error: BaseException) -> MachineFail
         procedures=tuple(execution.calls.procedures),
         options=execution.options,
     )
+
+
+def _hide_secrets_in_arguments(execution: Execution[Any]) -> None:
+    """Keep a Secret's value out of all output, even if only a rule's argument repeats it."""
+    if secrets := execution.setup.secrets:
+        for span in execution.spans:
+            if isinstance(call := span.entry, RuleInvocation):
+                secrets.hide_copies_in([describe_arguments(call.arguments), repr(call.arguments)])
 
 
 def _needs_added_checks(execution: Execution[Any], error: BaseException) -> bool:
