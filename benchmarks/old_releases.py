@@ -20,8 +20,8 @@ from functools import cache
 from pathlib import Path
 from typing import NamedTuple
 
+from wavetank.core.errors import BadInput
 from wavetank.core.models import model_named
-from wavetank.core.support.errors import BadInput
 from wavetank.programs.kubernetes.component import CannotJudge
 from wavetank.programs.kubernetes.findings import TrialRunner
 from wavetank.programs.kubernetes.invariants import real_component_checker

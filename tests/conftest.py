@@ -173,7 +173,7 @@ def fresh_initial_states() -> Iterator[None]:
 def clock(monkeypatch: pytest.MonkeyPatch) -> ManualClock:
     """Timers, deadlines and the hang detector run on a clock that only the test advances."""
     manual = ManualClock()
-    monkeypatch.setattr("wavetank.core.support.deadlines.clock", manual)
+    monkeypatch.setattr("wavetank.core.interrupts.deadlines.clock", manual)
     return manual
 
 

@@ -18,7 +18,7 @@ from tests.core.traces.test_secret_copies import DATABASE, pods_after, trace_of
 from tests.support.apart import run_pytest_in_fork
 from wavetank import KubeConfig
 from wavetank.cli import main
-from wavetank.core.support.secret_texts import register_passwords
+from wavetank.core.secrets.secret_texts import register_passwords
 from wavetank.core.traces.replay import replay
 from wavetank.core.traces.trace import Trace
 from wavetank.core.traces.trace_file import dump_trace, load_trace, read_trace

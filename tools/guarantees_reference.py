@@ -9,7 +9,7 @@ from cli_reference import ROOT, table, write_pages
 
 from wavetank.core.extensions import invariants_for
 from wavetank.core.models import model_named
-from wavetank.core.support.discovery import subcomponent_of
+from wavetank.core.modules.discovery import subcomponent_of
 from wavetank.invariants.invariant import Invariant, Kind, Level
 
 INTRODUCTION = """\

@@ -385,7 +385,7 @@ from .engine.placement import place as place
 from .engine.placing.pod_fit import pod_fits as pod_fits
 from .engine.placing.questions import Question as Question
 from .invariants.feasibility.z3_checks import Z3Disagreement as Z3Disagreement
-from .core.support.errors import BadInput as BadInput
+from .core.errors import BadInput as BadInput
 
 # API server admission and Raft state traces
 from .model.apiserver.admission.config import Admission as Admission

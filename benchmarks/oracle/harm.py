@@ -9,8 +9,8 @@ from random import Random
 
 from benchmarks.oracle.sampler import HEAL
 from benchmarks.oracle.scripts import KILL, LOST_REPLY, LOST_REQUEST, Event, Script, ScriptedRun
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.round_robin import interleave
+from wavetank.core.algorithms.round_robin import interleave
+from wavetank.core.errors import BadInput
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.model.cluster.host_operations import HostOperation
 from wavetank.model.cluster.worker_operations import WorkerOperation

@@ -23,7 +23,7 @@ from benchmarks.oracle.claims import load_module
 from benchmarks.oracle.harm import HarmFinder
 from benchmarks.oracle.mutations import mutants
 from benchmarks.oracle.verdicts import REFUTED, verdict_of
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.stateful.support.overhead import call_in_large_stack_chunk, reduced_gc_frequency
 
 HERE = Path(__file__).resolve().parent

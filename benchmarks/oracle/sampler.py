@@ -16,7 +16,7 @@ from attrs import evolve
 
 from benchmarks.oracle.applications import BATCH_KINDS, NODE_FAULTS
 from benchmarks.oracle.features import JOB_OUTCOME, VOLUMES
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.core.variants.restrictions import USER_OPERATIONS
 from wavetank.model.kubelet import starting
 from wavetank.model.scheduler import scheduler

@@ -20,7 +20,7 @@ from benchmarks.real_defects.cluster import Case, Cluster
 from benchmarks.real_defects.control_plane import run_control_plane
 from benchmarks.real_defects.recording import Recording
 from benchmarks.real_defects.report import report_lines
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.programs.etcd.server import etcd_binary_version, find_binary
 from wavetank.programs.kubernetes.releases import KubernetesRelease, find_release
 from wavetank.programs.processes.go_clock import UncontrollableError

@@ -9,7 +9,7 @@ from wavetank.checks.findings import Severity
 from wavetank.checks.locations import object_index
 from wavetank.checks.rules.custom_kinds import check_full_surge
 from wavetank.checks.runner import run_static_checks
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.manifests import adapters, read_manifests
 from wavetank.manifests.adapters.translation import with_adapted_objects
 from wavetank.manifests.inventory.configuration import build_kube_config

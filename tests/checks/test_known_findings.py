@@ -4,7 +4,7 @@ import pytest
 
 from wavetank.checks.acceptance import Acceptance
 from wavetank.checks.known_findings import KnownFindings, write_acceptances
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.engine.acceptance.config_file import read_config
 
 LEAK = Acceptance("operator/leaks/Service[0]", reason="left: 'behind' # yes")

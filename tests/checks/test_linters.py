@@ -20,7 +20,7 @@ from wavetank.checks.reproduction import reproduce_finding
 from wavetank.checks.routine_operations import simulate_operations
 from wavetank.checks.rules.rollout_traffic import check_rollout_traffic
 from wavetank.checks.runner import run_static_checks
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.manifests import read_manifests
 from wavetank.manifests.inventory.configuration import build_kube_config
 

@@ -12,7 +12,7 @@ from wavetank.checks.markdown import _escape_markdown
 from wavetank.checks.notes import _wrap
 from wavetank.cli import main
 from wavetank.cli.terminal import wrap_line
-from wavetank.core.support.secret_texts import hide_in_message
+from wavetank.core.secrets.secret_texts import hide_in_message
 from wavetank.manifests.read import read_manifests_text
 from wavetank.stateful.traces.machine_traces import _escape_and_truncate
 

@@ -10,7 +10,7 @@ from wavetank.checks.operation_findings import merge_findings
 from wavetank.checks.routine_operations import simulate_operations
 from wavetank.checks.runner import run_static_checks
 from wavetank.cli import main
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.manifests.inventory.configuration import build_kube_config
 from wavetank.manifests.inventory.initial_objects import without_finished_and_hooks
 from wavetank.manifests.read import read_manifests, read_manifests_text

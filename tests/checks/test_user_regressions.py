@@ -9,8 +9,8 @@ from wavetank.checks.entry_point import check
 from wavetank.checks.findings import Severity
 from wavetank.checks.runner import run_static_checks
 from wavetank.cli import main
+from wavetank.core.interrupts.deadlines import DeadlineExceeded, deadline
 from wavetank.core.runs.step_failures import small_steps_checked
-from wavetank.core.support.deadlines import DeadlineExceeded, deadline
 from wavetank.engine.placement import place
 from wavetank.manifests import read_manifests
 from wavetank.manifests.inventory.configuration import build_kube_config

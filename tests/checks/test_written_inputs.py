@@ -11,7 +11,7 @@ from tests.manifests.repository.layouts import write
 from tests.plugin.test_patch_file import APP
 from tests.support.apart import run_pytest_in_fork
 from wavetank.cli import main
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.stateful import KubeMachine, ReadOptions
 from wavetank.stateful.options.setup import load_machine_setup
 from wavetank.stateful.support.pass_warnings import causes_of

@@ -12,7 +12,7 @@ import pytest
 from tests.support.apart import ProcessResult
 from tests.support.paths import ROOT
 from wavetank.cli import COMMANDS, main
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.search.hunts.request import HuntRequest
 
 

@@ -5,8 +5,8 @@ import json
 import pytest
 
 from tests.compat.fixtures import THIRD
+from wavetank.core.errors import BadInput
 from wavetank.core.histories.jepsen import read_history
-from wavetank.core.support.errors import BadInput
 from wavetank.engine.acceptance.config_file import read_config
 from wavetank.programs.operators.script import read_script
 from wavetank.programs.serve.cluster import load_cluster_config

@@ -14,7 +14,7 @@ from tests.compat.fixtures import (
     stored_trace,
 )
 from tests.support.shipped_traces import shipped_traces
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.core.traces.replay import rebase_trace, replay
 from wavetank.core.traces.trace import TRACE_VERSION
 from wavetank.core.traces.trace_file import dump_trace, load_trace, read_trace, trace_name

@@ -11,9 +11,9 @@ from tests.support.paths import ROOT
 from wavetank import KUBE, RAFT, Defect, Trace, add_defect, always, evolve, invariants_for
 from wavetank.checks.finding_types import finding_name_for, finding_type
 from wavetank.cli import main
+from wavetank.core.errors import BadInput
 from wavetank.core.extensions import lookup_invariant
 from wavetank.core.runs.step_failures import IMPLICIT_INVARIANTS
-from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.former_names import present_by_former_name
 from wavetank.core.traces.replay import replay
 from wavetank.core.traces.trace import MachineRecord

@@ -67,7 +67,7 @@ def test_only_the_command_line_prints() -> None:
     The pytest plugin shares its status line, which shows progress and no result.
     """
     found = []
-    status_line = ("wavetank/core/support/status_line.py", "wavetank/plugin/progress.py")
+    status_line = ("wavetank/core/output/status_line.py", "wavetank/plugin/progress.py")
     for name in TEXTS:
         if name.startswith("wavetank/cli/") or name in status_line:
             continue
@@ -95,4 +95,4 @@ def test_no_module_imports_hypothesis_internals() -> None:
 @pytest.mark.slow
 def test_only_the_deadlines_module_uses_sigalrm() -> None:
     users = {name for name, text in TEXTS.items() if "SIGALRM" in text or "setitimer" in text}
-    assert users == {"wavetank/core/support/deadlines.py"}
+    assert users == {"wavetank/core/interrupts/deadlines.py"}

@@ -11,7 +11,7 @@ from tests.support.paths import TESTS
 FILES = {
     "test_import.py": "import sys\nsys.modules['h11'] = None\nimport h11\n",
     "test_call.py": (
-        "from wavetank.core.support.extras import require_package\n"
+        "from wavetank.core.modules.extras import require_package\n"
         "def test_guard(): require_package('serve', 'h11')\n"
         "def test_mistake(): import misspelled\n"
     ),

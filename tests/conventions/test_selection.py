@@ -136,7 +136,7 @@ def test_a_hang_fails_one_test_even_inside_a_timer_of_wavetank(project):
     conftest.write_text(conftest.read_text() + "\nBASE_TIME_LIMIT = 0.5\n")
     (project / "tests/test_hang.py").write_text(
         "import time\n"
-        "from wavetank.core.support.deadlines import time_limit\n"
+        "from wavetank.core.interrupts.deadlines import time_limit\n"
         "def test_hang():\n"
         "    with time_limit(100):\n"
         "        time.sleep(100)\n"

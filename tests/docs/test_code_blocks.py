@@ -34,7 +34,7 @@ from tests.docs.pages import PAGES, Block, blocks, commands, prose
 from tests.support.fork_server import PROGRAMS, SERVER
 from tests.support.paths import ROOT
 from wavetank.cli import COMMANDS, _parse_arguments
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 
 PROJECT = "/home/you/project"
 """Stands for the project folder in the output shown."""

@@ -6,7 +6,7 @@ from hypothesis import given, seed, settings
 from tests.test_scheduler import Scheduler
 from wavetank import pod_fits, strategies
 from wavetank.core.defects.source_edit import SourceEdit, apply_edits
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.model.assembled.kube import KUBE
 from wavetank.model.scheduler import queueing_hints
 from wavetank.search.generation.competing_pods import PLACEMENT_RULES

@@ -4,7 +4,7 @@ from collections import Counter
 
 import pytest
 
-from wavetank.core.support.brief import briefly
+from wavetank.core.output.brief import briefly
 from wavetank.engine.coverage import SearchScope
 from wavetank.engine.search_summary import _add_later_stages
 from wavetank.model.cluster.failures import CrashNode

@@ -10,8 +10,8 @@ from attrs import evolve
 from tests.support.paths import ROOT
 from wavetank.core.extensions import invariants_for, lookup_invariant
 from wavetank.core.models import all_models, model_named
+from wavetank.core.modules.discovery import subcomponent_of
 from wavetank.core.runs.run import Run
-from wavetank.core.support.discovery import subcomponent_of
 from wavetank.core.traces.machines import placeholder_invariant
 from wavetank.core.traces.record import build_trace
 from wavetank.core.traces.replay import invariant_level_of, replay

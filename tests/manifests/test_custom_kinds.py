@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.manifests.read import read_manifests_text
 from wavetank.model.api.json_mapping import thaw
 

@@ -7,7 +7,7 @@ import yaml
 
 from tests.checks.small_inputs import budget, container, node, obj, service, workload
 from wavetank.cli import main
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.manifests.dump import read_dump_with_gaps
 from wavetank.manifests.unread import UnreadReason
 from wavetank.stateful import KubeMachine, operations_finish, requests_succeed

@@ -9,7 +9,7 @@ import pytest
 
 from tests.support.external_data import skip_unless_exists
 from tests.support.paths import SHARED
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.manifests.read import read_manifests, read_manifests_text
 
 INPUTS = Path(__file__).parent / "inputs"

@@ -5,7 +5,7 @@ import json
 
 import pytest
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.manifests.located_yaml import parse_documents
 from wavetank.manifests.read import read_manifests, read_manifests_text
 

@@ -8,7 +8,7 @@ from random import Random
 import pytest
 
 from tests.support.real_programs import require_kubectl, require_program
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.manifests.located_yaml import parse_documents, read_text
 
 pytestmark = pytest.mark.slow

@@ -7,7 +7,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from tests.support.paths import ROOT
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.manifests import read_manifests
 from wavetank.manifests.read import read_manifests_text
 from wavetank.model.api.object_codec import decode_object, encode_object

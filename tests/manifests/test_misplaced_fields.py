@@ -3,7 +3,7 @@
 import pytest
 
 from tests.checks.small_inputs import as_text, container, job, workload
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.manifests.read import read_manifests_text
 
 CONTAINERS = "spec.template.spec.containers[]"

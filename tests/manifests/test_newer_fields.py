@@ -8,7 +8,7 @@ from tests.checks.small_inputs import container, obj, workload
 from tests.manifests.test_dump_gaps import dump, start
 from tests.manifests.test_patterns_and_gates import make_object, read
 from wavetank.cli import main
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.manifests.dump import read_dump_with_gaps
 from wavetank.manifests.repository import ReadOptions
 from wavetank.manifests.unread import UnreadReason

@@ -7,7 +7,7 @@ from random import Random
 import pytest
 
 from wavetank.cli import main
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.invariants.kube.oracle.api_custom import schema_errors
 from wavetank.manifests.gated_fields import override_feature_gates
 from wavetank.manifests.read import read_manifests_text

@@ -8,8 +8,8 @@ import pytest
 import yaml
 
 from wavetank.cli import main
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.input_files import MAX_FILE_BYTES, read_stream
+from wavetank.core.errors import BadInput
+from wavetank.core.files.input_files import MAX_FILE_BYTES, read_stream
 from wavetank.manifests import read_manifests
 from wavetank.manifests.dump import read_dump
 from wavetank.manifests.fast_parser import UnsupportedSyntax, parse_items

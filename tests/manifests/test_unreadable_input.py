@@ -4,8 +4,8 @@ import os
 
 import pytest
 
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.safe_text import escape_output
+from wavetank.core.errors import BadInput
+from wavetank.core.output.safe_text import escape_output
 from wavetank.engine.acceptance.config_file import read_config
 from wavetank.manifests.documents import split_documents
 from wavetank.manifests.read import read_documents, read_manifests, read_manifests_text

@@ -13,7 +13,7 @@ import attrs
 import pytest
 from attrs import field
 
-from wavetank.core.support.relations import reachable
+from wavetank.core.algorithms.relations import reachable
 from wavetank.model.api.json_mapping import ApiStruct
 from wavetank.model.evolve import evolve
 from wavetank.model.values import SupportsVars, frozen

@@ -68,7 +68,7 @@ def test_names_are_imported_on_first_use():
         f"import sys, wavetank; dir(wavetank); {loaded}; from wavetank import Pod; {loaded}"
     ).splitlines()
     assert before.replace("wavetank.", "").split() == [
-        *("core", "core.support", "core.support.added_invariants"),
+        *("core", "core.modules", "core.modules.added_invariants"),
         "version",
     ]
     assert "wavetank.model.api.pod" in after

@@ -141,21 +141,21 @@ def test_plugin_imports_nothing_heavy_in_an_unrelated_run(site: Path, project: P
     done = installed_python(site, project, "-m", "pytest", "-s", *alone, "tests")
     assert "LOADED: []" in done.stdout, done.stdout
     modules = (
-        *("core", "core.support", "core.support.added_invariants", "core.support.brief"),
-        *("core.support.bundled_files", "core.support.context_variables"),
-        *("core.support.errors", "core.support.failure_listener", "core.support.fix_limit"),
-        *("core.support.interrupts", "core.support.jobs", "core.support.log_commands"),
-        *("core.support.model_checks", "core.support.own_files"),
-        *("core.support.passwords", "core.support.platforms"),
-        *("core.support.safe_text", "core.support.secret_annotations"),
-        *("core.support.secret_texts", "core.support.status_line"),
-        "core.support.temporary_files",
+        *("core", "core.context_variables", "core.errors", "core.platforms"),
+        *("core.files", "core.files.bundled_files", "core.files.own_files"),
+        *("core.files.temporary_files", "core.interrupts", "core.interrupts.signals"),
+        *("core.modules", "core.modules.added_invariants"),
+        *("core.output", "core.output.brief", "core.output.failure_listener"),
+        *("core.output.log_commands", "core.output.safe_text", "core.output.status_line"),
+        *("core.secrets", "core.secrets.passwords", "core.secrets.secret_annotations"),
+        *("core.secrets.secret_texts", "core.settings", "core.settings.fix_limit"),
+        *("core.settings.jobs", "core.settings.model_checks"),
         *("plugin", "plugin.interrupts", "plugin.patch_file", "plugin.plugin", "plugin.progress"),
         *("plugin.safe_reports", "plugin.settings", "plugin.summary"),
         *("plugin.trace_files", "plugin.trace_origins"),
         *("report", "report.patch_file", "search", "search.hunts", "version"),
     )
-    ours = ["wavetank", *(f"wavetank.{each}" for each in modules)]
+    ours = ["wavetank", *(f"wavetank.{each}" for each in sorted(modules))]
     assert f"OURS: {ours}" in done.stdout, done.stdout
 
 

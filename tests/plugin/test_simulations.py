@@ -8,7 +8,7 @@ from tests.docs.output import assert_documented
 from tests.stateful.test_assumptions import web
 from tests.support.apart import run_pytest_in_fork
 from wavetank.cli import main
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.stateful import KubeMachine
 
 pytestmark = pytest.mark.slow

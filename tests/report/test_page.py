@@ -10,7 +10,7 @@ import pytest
 from attrs import evolve
 
 from tests.support.shipped_traces import shipped_traces
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.core.traces.replay import replay
 from wavetank.core.traces.trace import Trace
 from wavetank.core.traces.trace_file import read_trace

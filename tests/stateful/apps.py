@@ -5,7 +5,7 @@ from contextlib import contextmanager
 import pytest
 from hypothesis import seed, settings
 
-from wavetank.core.support.brief import briefly
+from wavetank.core.output.brief import briefly
 from wavetank.engine.client import TimelineOutcome
 from wavetank.search.timelines.search import STAGE_SHARES, SearchStage
 from wavetank.stateful import KubeMachine, runner

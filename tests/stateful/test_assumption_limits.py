@@ -9,7 +9,7 @@ from tests.stateful.apps import brief_counterexample, counterexample, deployment
 from tests.stateful.phases.test_margins import SERVICE, pre_stop, sections
 from tests.stateful.test_assumptions import PROBE, cron_job, one_pod, released, web
 from wavetank import Behaviour, KubeConfig, load_manifest_model
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.search.assumptions.assumptions import Assumptions
 from wavetank.search.assumptions.durations import duration_ranges
 from wavetank.stateful import KubeMachine, requests_succeed

@@ -13,7 +13,7 @@ from tests.stateful.apps import (
     run_test,
 )
 from wavetank import Behaviour, FrozenMap, Pod, evolve, load_manifest_model
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.search.assumptions.assumptions import Assumptions
 from wavetank.search.assumptions.durations import Range, duration_ranges
 from wavetank.stateful import within_seconds

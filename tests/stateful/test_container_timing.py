@@ -6,7 +6,7 @@ from hypothesis.stateful import precondition, rule
 
 from tests.stateful.traffic_apps import app, write
 from wavetank import Behaviour
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.stateful import KubeMachine, requests_succeed
 
 TCP, HTTP = {"tcpSocket": {"port": 8080}}, {"httpGet": {"port": 8080}}

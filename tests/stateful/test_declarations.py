@@ -8,8 +8,8 @@ import pytest
 from tests.stateful.apps import action_type_names, brief_counterexample
 from tests.support.old_rules import defaults_of_format
 from wavetank import Behaviour
+from wavetank.core.errors import BadInput
 from wavetank.core.models import model_named
-from wavetank.core.support.errors import BadInput
 from wavetank.model.cluster.containers import Overload
 from wavetank.stateful import KubeMachine, requests_succeed
 from wavetank.stateful.options.setup import load_machine_setup

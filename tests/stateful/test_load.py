@@ -5,7 +5,7 @@ import pytest
 from tests.stateful.cascade_apps import HTTP, TCP, autoscaler, node, ready, restarts, server
 from tests.stateful.traffic_apps import write
 from wavetank import Behaviour
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.model.cluster.load import cpu_shortages
 
 SCRIPTED = pytest.mark.parametrize(

@@ -6,7 +6,7 @@ from tests.checks.small_inputs import as_text, node
 from tests.stateful.apps import counterexample, run_test
 from tests.stateful.traffic_apps import app, write
 from wavetank import requests_succeed
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.manifests.read import read_manifests_text
 from wavetank.model.services.load_balancer import (
     AWS_ANNOTATION_PREFIX,

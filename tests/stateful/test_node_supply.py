@@ -15,7 +15,7 @@ from tests.stateful.apps import (
 )
 from tests.stateful.clients.test_node_operations import AGENT, node_names
 from wavetank import NodePool, read_trace, save_trace
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.stateful import FullMachine, KubeMachine, requests_succeed
 
 ZONE = "topology.kubernetes.io/zone"

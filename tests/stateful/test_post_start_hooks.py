@@ -6,7 +6,7 @@ from hypothesis.stateful import invariant, rule
 
 from tests.stateful.apps import run_test
 from wavetank.cli import main
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.stateful import KubeMachine
 
 pytestmark = pytest.mark.slow

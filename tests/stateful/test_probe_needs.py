@@ -5,7 +5,7 @@ import pytest
 from tests.stateful.cascade_apps import HTTP, TCP, ready, restarts, server
 from tests.stateful.traffic_apps import manifest, write
 from wavetank import Behaviour
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.search.reduction.dependencies import DependencyGraph
 
 NEEDS = "wavetank.dev/probe-needs"

@@ -6,7 +6,7 @@ from hypothesis.stateful import rule
 
 from tests.support.apart import run_pytest_in_fork
 from wavetank import EtcdConfig, RaftConfig
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.model.etcd.config import ServerConfig
 from wavetank.model.etcd.lease_actions import UseLease
 from wavetank.model.raft.group.rules import Propose

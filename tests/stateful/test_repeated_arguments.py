@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 from hypothesis.stateful import Bundle, consumes, initialize, multiple, precondition, rule
 
 from tests.stateful.apps import counterexample, run_test
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.core.traces.replay import replay
 from wavetank.core.traces.trace_file import dump_trace, load_trace
 from wavetank.stateful import EtcdMachine, KubeMachine, procedure

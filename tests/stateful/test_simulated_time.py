@@ -6,7 +6,7 @@ from hypothesis.stateful import invariant, rule
 
 from tests.stateful.apps import action_type_names, counterexample, deployment, run_test
 from wavetank import Deployment, KubeConfig
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.core.traces.replay import replay
 from wavetank.stateful import FullMachine, KubeMachine, NetworkMachine, within_seconds
 

@@ -17,10 +17,10 @@ from hypothesis.stateful import (
 
 from tests.stateful.apps import deployment, node
 from wavetank import ConfigMap, Deployment, Job, Node, Pod, RaftConfig
+from wavetank.core.errors import BadInput
 from wavetank.core.extensions import invariants_for
 from wavetank.core.models import model_named
 from wavetank.core.runs.run import Run
-from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.replay import replay
 from wavetank.core.traces.trace_file import dump_trace, load_trace
 from wavetank.invariants import InvariantViolation

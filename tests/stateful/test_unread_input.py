@@ -3,8 +3,8 @@
 import pytest
 
 from tests.stateful.apps import deployment
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.input_warnings import listen_for_warnings
+from wavetank.core.errors import BadInput
+from wavetank.core.files.input_warnings import listen_for_warnings
 from wavetank.manifests.inventory.machine_cluster import load_machine_cluster
 from wavetank.manifests.origins import format_location, origin_of
 

@@ -24,10 +24,10 @@ from hypothesis.stateful import invariant, rule
 from tests.docs.output import assert_documented
 from tests.stateful.apps import counterexample, deployment, run_test
 from wavetank import Pod
-from wavetank.core.support import jobs
-from wavetank.core.support.brief import briefly
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.status_line import showing_test_progress
+from wavetank.core.errors import BadInput
+from wavetank.core.output.brief import briefly
+from wavetank.core.output.status_line import showing_test_progress
+from wavetank.core.settings import jobs
 from wavetank.core.traces.trace_file import dump_trace
 from wavetank.engine.cpu_limit import CpuLimit, cpu_limit
 from wavetank.model.identity_cache import memoize_last_call

@@ -3,8 +3,8 @@
 import signal
 import time
 
-from wavetank.core.support import deadlines
-from wavetank.core.support.deadlines import SystemClock, ThreadUsage
+from wavetank.core.interrupts import deadlines
+from wavetank.core.interrupts.deadlines import SystemClock, ThreadUsage
 
 HANG_SECONDS = 300
 """The timeout of a wait for an event. It only turns a hang into a failure."""

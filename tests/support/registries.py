@@ -12,7 +12,7 @@ from wavetank.manifests import adapters
 
 REGISTRIES = {
     "wavetank.core.models": ("_models", "_model_locations", "_rules", "_controllers"),
-    "wavetank.core.support.secret_texts": (
+    "wavetank.core.secrets.secret_texts": (
         "HIDDEN_IN_TRACES",
         "HIDDEN_IN_MESSAGES",
         "LITERAL_PASSWORDS",

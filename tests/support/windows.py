@@ -11,7 +11,7 @@ from types import SimpleNamespace
 
 PACKAGES = (
     *("wavetank.manifests", "wavetank.checks.formats", "wavetank.report.patch_file"),
-    *("wavetank.core.support.platforms", "wavetank.core.support.bundled_files"),
+    *("wavetank.core.platforms", "wavetank.core.files.bundled_files"),
 )
 
 

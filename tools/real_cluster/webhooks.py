@@ -9,7 +9,7 @@ from contextlib import suppress
 from typing import Any
 
 from tools.real_cluster.api import Api, Json
-from wavetank.core.support.http_handler import QuietRequestHandler
+from wavetank.core.servers.http_handler import QuietRequestHandler
 from wavetank.model.api.service import SERVICE_NAME_LABEL
 from wavetank.model.apiserver.admission.simulated_webhooks import (
     FixedVerdictWebhook,

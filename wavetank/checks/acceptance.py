@@ -17,7 +17,7 @@ from wavetank.checks.findings import (
 from wavetank.checks.locations import WORKLOAD_FIELDS_BY_FINDING, ObjectIndex, object_index
 from wavetank.checks.result import CheckResult
 from wavetank.checks.rules.upgrades import AVAILABILITY_REGRESSION
-from wavetank.core.support.errors import did_you_mean, truncate_name
+from wavetank.core.errors import did_you_mean, truncate_name
 from wavetank.engine.acceptance.entries import ACCEPT_ANNOTATION as ACCEPT_ANNOTATION
 from wavetank.engine.acceptance.entries import HUNT_GATES as HUNT_GATES
 from wavetank.engine.acceptance.entries import TRIGGER_SEPARATOR, covers_object

@@ -12,7 +12,7 @@ from wavetank.checks.hunt_options import (
 )
 from wavetank.checks.options import CheckOptions
 from wavetank.checks.result import CheckResult
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.manifests.repository import Renderer
 from wavetank.manifests.secret_values import SecretValues, sharing_secrets
 from wavetank.search.hunts.budget import Budget as HuntBudget

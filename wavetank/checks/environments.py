@@ -23,10 +23,10 @@ from wavetank.checks.rules.deployers import check_deployers
 from wavetank.checks.runner import RuleCache, check_manifests, why_not_simulated
 from wavetank.checks.upgrade.plan import plan_upgrade, with_cluster_context
 from wavetank.checks.upgrade.releases import plan_upgrades_by_release
+from wavetank.core.errors import BadInput
 from wavetank.core.extensions import loaded_extensions
-from wavetank.core.support.deadlines import time_limit
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.platforms import with_slashes
+from wavetank.core.interrupts.deadlines import time_limit
+from wavetank.core.platforms import with_slashes
 from wavetank.engine.operations.scope import TimelineScope
 from wavetank.invariants.plurals import abbreviate_names, join_with_others
 from wavetank.manifests import Manifests

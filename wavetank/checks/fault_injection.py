@@ -12,11 +12,11 @@ from typing import Any
 
 from attrs import evolve
 
+from wavetank.core.errors import BadInput
 from wavetank.core.extensions import invariants_for
+from wavetank.core.interrupts.deadlines import time_limit
 from wavetank.core.models import MANIFESTS_MODEL, model_named
 from wavetank.core.runs.run import Run
-from wavetank.core.support.deadlines import time_limit
-from wavetank.core.support.errors import BadInput
 from wavetank.core.variants.convergence import NotConverged
 from wavetank.core.variants.restrictions import Restrictions
 from wavetank.invariants.checker import Checker

@@ -7,7 +7,7 @@ from functools import cache
 from attrs import evolve
 
 from wavetank.checks.rules import collect_rule_declarations
-from wavetank.core.support.secret_texts import PUBLIC_TERMS
+from wavetank.core.secrets.secret_texts import PUBLIC_TERMS
 from wavetank.engine.acceptance.finding_ids import VIOLATION_SUFFIX as VIOLATION_SUFFIX
 from wavetank.engine.acceptance.finding_ids import FindingType as FindingType
 from wavetank.engine.acceptance.finding_ids import invariant_of_finding as invariant_of_finding

@@ -23,10 +23,10 @@ from wavetank.checks.linters import linter_checks_for
 from wavetank.checks.locations import object_index
 from wavetank.checks.result import CheckResult
 from wavetank.checks.scope import describe_unmodelled_input, encode_scope, format_scope
-from wavetank.core.support.input_files import searchable_text
-from wavetank.core.support.platforms import relative_path
-from wavetank.core.support.safe_text import escape_output
-from wavetank.core.support.secret_texts import format_json, hide_in_message
+from wavetank.core.files.input_files import searchable_text
+from wavetank.core.output.safe_text import escape_output
+from wavetank.core.platforms import relative_path
+from wavetank.core.secrets.secret_texts import format_json, hide_in_message
 from wavetank.core.traces.trace import Trace
 from wavetank.engine.acceptance.config_file import find_repository_root
 from wavetank.manifests.confinement import Confinement

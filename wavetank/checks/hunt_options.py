@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from attrs import evolve, frozen
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.core.variants.restrictions import UNRESTRICTED, Restrictions
 from wavetank.model.cluster.config import KubeConfig
 

@@ -16,8 +16,8 @@ import yaml
 from attrs import frozen
 
 from wavetank.checks.acceptance import Acceptance
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.temporary_files import replace_atomically
+from wavetank.core.errors import BadInput
+from wavetank.core.files.temporary_files import replace_atomically
 from wavetank.engine.acceptance.config_file import ACCEPT_VERSION, read_config
 from wavetank.manifests.fixes.yaml_text import change_document
 

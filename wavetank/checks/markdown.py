@@ -24,8 +24,8 @@ from wavetank.checks.scope import (
     pass_verdict_caveats,
 )
 from wavetank.checks.severities import ROUTINE_NOTES
-from wavetank.core.support.safe_text import escape_output
-from wavetank.core.support.secret_texts import hide_in_message
+from wavetank.core.output.safe_text import escape_output
+from wavetank.core.secrets.secret_texts import hide_in_message
 from wavetank.invariants.plurals import abbreviate_names, first_items, format_count
 from wavetank.manifests.inventory.startup_times import describe_recoveries
 from wavetank.manifests.origins import format_location

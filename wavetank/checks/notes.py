@@ -22,7 +22,7 @@ from wavetank.checks.assumptions import Assumption
 from wavetank.checks.findings import ManifestFinding, Remedy, Severity, describe_similar_objects
 from wavetank.checks.locations import ObjectIndex, object_index
 from wavetank.checks.severities import ROUTINE_NOTES, service_has_one_pod
-from wavetank.core.support.secret_texts import hide_in_message
+from wavetank.core.secrets.secret_texts import hide_in_message
 from wavetank.engine.acceptance.finding_ids import ONE_REPLICA
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.workloads import kind_and_key_of

@@ -22,7 +22,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from attrs import define, field
 
 from wavetank.checks.findings import ManifestFinding, PlannedFix, Remedy, Severity
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.engine.answers import Question
 from wavetank.engine.fixes import remedies
 from wavetank.engine.fixes.candidates import (

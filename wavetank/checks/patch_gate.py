@@ -25,7 +25,7 @@ from wavetank.checks.options import CheckOptions
 from wavetank.checks.patch import OUT_OF_STEPS, TrialBudget, Verdict, WorkloadId
 from wavetank.checks.result import CheckResult
 from wavetank.checks.rules.upgrades import AVAILABILITY_REGRESSION
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.manifests import Manifests
 from wavetank.manifests.documents import digest_of
 from wavetank.manifests.fixes.other_values import changes_defaults, other_renderings

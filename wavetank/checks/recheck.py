@@ -17,7 +17,7 @@ from wavetank.checks.routine_operations import simulate_operations
 from wavetank.checks.rules import collect_rule_declarations
 from wavetank.checks.rules.operations import DRAIN_OUTAGE, NODE_OUTAGE, ROLLOUT_STUCK, ZONE_OUTAGE
 from wavetank.checks.severities import downgrade_if_routine
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.engine.operations.plans import OperationKind
 from wavetank.engine.questions import answer_questions
 from wavetank.invariants.feasibility.deadline import WorkLimit

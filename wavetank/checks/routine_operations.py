@@ -23,12 +23,12 @@ from attrs import define, evolve, field, frozen
 from wavetank.checks.constraint_triggers import observed_triggers, trigger_for_reasons
 from wavetank.checks.isolated_trials import IsolatedTrial
 from wavetank.checks.locations import ObjectIndex
+from wavetank.core.interrupts.deadlines import time_limit
 from wavetank.core.models import OPERATIONS_MODEL, model_named
+from wavetank.core.processes.forking import forked_map
 from wavetank.core.runs.run import Run
 from wavetank.core.runs.shrink import shrink
 from wavetank.core.runs.step_failures import hang_watchdog
-from wavetank.core.support.deadlines import time_limit
-from wavetank.core.support.forking import forked_map
 from wavetank.core.traces.record import build_trace
 from wavetank.core.traces.trace import Trace
 from wavetank.engine.operations.plans import (

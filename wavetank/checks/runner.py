@@ -47,11 +47,11 @@ from wavetank.checks.rules.operations import (
 from wavetank.checks.severities import downgrade_if_routine
 from wavetank.checks.upgrade.plan import Upgrade
 from wavetank.checks.upgrade.releases import is_object_unchanged
+from wavetank.core.algorithms.round_robin import interleave
 from wavetank.core.extensions import loaded_extensions
+from wavetank.core.interrupts.deadlines import time_limit
 from wavetank.core.models import MANIFESTS_MODEL, model_named
 from wavetank.core.runs.step_failures import hang_watchdog
-from wavetank.core.support.deadlines import time_limit
-from wavetank.core.support.round_robin import interleave
 from wavetank.core.variants.restrictions import UNRESTRICTED
 from wavetank.engine.answers import Answers, Question
 from wavetank.engine.operations.plans import OperationKind

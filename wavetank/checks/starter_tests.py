@@ -16,10 +16,10 @@ from wavetank.checks.answer_table import ServiceRow
 from wavetank.checks.call_graph import called_service, services_by_key
 from wavetank.checks.result import CheckResult
 from wavetank.checks.starter_limits import allowed_seconds, answers_for_tests, budgets_keep_a_pod
-from wavetank.core.support.errors import BadInput, did_you_mean, errors_at
-from wavetank.core.support.platforms import quote_argument, relative_path
-from wavetank.core.support.secret_annotations import REDACTED
-from wavetank.core.support.temporary_files import create_atomically
+from wavetank.core.errors import BadInput, did_you_mean, errors_at
+from wavetank.core.files.temporary_files import create_atomically
+from wavetank.core.platforms import quote_argument, relative_path
+from wavetank.core.secrets.secret_annotations import REDACTED
 from wavetank.engine.answers import Answer, Question
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.calls import all_calls, pod_from_template

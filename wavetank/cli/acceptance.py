@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from wavetank.core.support.safe_text import escape_output
+from wavetank.core.output.safe_text import escape_output
 from wavetank.invariants.plurals import format_count
 
 if TYPE_CHECKING:
@@ -20,7 +20,7 @@ def known_findings_of(options: argparse.Namespace, gate: str) -> KnownFindings:
     """Return what the configuration file and ``--accept`` accept for one kind of hunt."""
     from wavetank.checks.acceptance import Acceptance
     from wavetank.checks.known_findings import KnownFindings
-    from wavetank.core.support.errors import BadInput
+    from wavetank.core.errors import BadInput
     from wavetank.engine.acceptance.config_file import find_config, read_config
 
     flags = [Acceptance(each.strip(), origin="--accept") for each in options.accept]

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from wavetank.cli.options import parse_timeout_seconds, positive_int, reject_dependent_options
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 
 ACCEPTANCE_OPTIONS = ("config", "accept", "write_accepted")
 

@@ -8,8 +8,8 @@ from attrs import frozen
 
 from wavetank.core.extensions import invariants_for
 from wavetank.core.models import all_models, model_named
+from wavetank.core.modules.discovery import subcomponent_of
 from wavetank.core.runs.step_failures import IMPLICIT_INVARIANTS
-from wavetank.core.support.discovery import subcomponent_of
 from wavetank.invariants.invariant import Invariant
 
 

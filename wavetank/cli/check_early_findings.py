@@ -19,7 +19,7 @@ from wavetank.cli.check_report import (
 )
 from wavetank.cli.options import warn_each
 from wavetank.cli.terminal import is_verbose, print_line, print_lines, wrap_line
-from wavetank.core.support.status_line import without_live_line
+from wavetank.core.output.status_line import without_live_line
 from wavetank.invariants.plurals import abbreviate_names, format_count
 from wavetank.manifests.unread import UnreadInput
 from wavetank.model.grouping import group_by

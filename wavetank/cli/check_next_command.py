@@ -26,10 +26,10 @@ from attrs import define, evolve
 
 from wavetank.checks.result import CheckResult
 from wavetank.checks.starter_tests import secret_variables
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.platforms import quote_argument, relative_path, with_slashes
-from wavetank.core.support.secret_texts import hide_in_message
-from wavetank.core.support.temporary_files import create_atomically
+from wavetank.core.errors import BadInput
+from wavetank.core.files.temporary_files import create_atomically
+from wavetank.core.platforms import quote_argument, relative_path, with_slashes
+from wavetank.core.secrets.secret_texts import hide_in_message
 from wavetank.manifests import Manifests
 from wavetank.manifests.documents import digest_of
 from wavetank.manifests.file_tree import FileTree

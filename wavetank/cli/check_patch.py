@@ -26,8 +26,8 @@ from wavetank.cli.terminal import (
     terminal_height,
     wrap_line,
 )
-from wavetank.core.support.deadlines import time_limit
-from wavetank.core.support.secret_texts import hide_in_message
+from wavetank.core.interrupts.deadlines import time_limit
+from wavetank.core.secrets.secret_texts import hide_in_message
 from wavetank.engine.fixes.obstacles import describe_left_over
 from wavetank.invariants.plurals import format_count
 from wavetank.manifests.fixes.patches import build_patch

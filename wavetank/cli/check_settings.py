@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from wavetank.cli.options import DEFAULT_TRACE_DIR, warn
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.engine.acceptance.config_file import (
     CONFIG_FILE_NAME,
     CheckConfig,

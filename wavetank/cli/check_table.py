@@ -18,7 +18,7 @@ from wavetank.cli.terminal import (
     terminal_height,
     wrap_line,
 )
-from wavetank.core.support.status_line import without_live_line
+from wavetank.core.output.status_line import without_live_line
 from wavetank.invariants.plurals import abbreviate_names, format_count
 from wavetank.model.grouping import group_pairs
 

@@ -12,9 +12,9 @@ from attrs import asdict
 from wavetank.cli.command_parser import add_command
 from wavetank.cli.options import add_extension_option, add_format_option, positive_int
 from wavetank.cli.terminal import print_lines, print_result, print_stderr, status_line
-from wavetank.core.support.errors import BadInput, errors_at
-from wavetank.core.support.extras import require_package
-from wavetank.core.support.secret_texts import format_json
+from wavetank.core.errors import BadInput, errors_at
+from wavetank.core.modules.extras import require_package
+from wavetank.core.secrets.secret_texts import format_json
 from wavetank.core.traces.trace_file import read_trace
 from wavetank.core.variants.restrictions import parse_names
 from wavetank.programs.kubernetes import DEFAULT_REPEATS

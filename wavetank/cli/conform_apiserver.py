@@ -8,7 +8,7 @@ from typing import Any
 
 from wavetank.cli.conform_report import add_suite_parser, run_suite
 from wavetank.cli.record_apiserver import add_record_options, record, write_baseline
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.model.apiserver.release import RELEASES, V1_20
 
 EPILOG = """\

@@ -16,7 +16,7 @@ from wavetank.cli.conform_scheduler import record_scheduler
 from wavetank.cli.options import add_format_option
 from wavetank.cli.record_apiserver import record_random_requests
 from wavetank.cli.terminal import print_line, print_result, status_line
-from wavetank.core.support.errors import errors_at
+from wavetank.core.errors import errors_at
 from wavetank.selftest.conformance.suite import load_suite
 
 HELP = "Record new random inputs on a real control plane, and print how often the model agrees"

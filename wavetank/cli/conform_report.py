@@ -14,7 +14,7 @@ from wavetank.cli.exit_codes import exit_code
 from wavetank.cli.options import add_format_option
 from wavetank.cli.terminal import is_verbose, print_diff, print_line, print_result, status_line
 from wavetank.cli.terminal import print_table as show_table
-from wavetank.core.support.errors import BadInput, require_known
+from wavetank.core.errors import BadInput, require_known
 from wavetank.selftest.conformance.json_lines import recording_writer
 
 if TYPE_CHECKING:

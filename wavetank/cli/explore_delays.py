@@ -15,7 +15,7 @@ from wavetank.cli.terminal import (
     logged_status_line,
 )
 from wavetank.core.defects.defect import Defect
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.report.delay_summary import (
     delay_result_to_json,
     format_delay_progress,

@@ -10,7 +10,7 @@ from wavetank.cli.counterexamples import print_counterexample
 from wavetank.cli.options import warn_if_unsaved
 from wavetank.cli.terminal import print_line, print_lines, print_result
 from wavetank.core.defects.defect import Defect
-from wavetank.core.support.secret_texts import format_json
+from wavetank.core.secrets.secret_texts import format_json
 from wavetank.core.traces.saving import save_traces
 from wavetank.core.traces.trace import Trace
 

@@ -15,10 +15,10 @@ from rich.table import Table
 from wavetank.cli.command_parser import add_command
 from wavetank.cli.options import add_format_option, add_namespace_option, add_timeout_option
 from wavetank.cli.terminal import print_line, print_lines, print_result, print_table, status_line
-from wavetank.core.support.deadlines import timer
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.safe_text import escape_output
-from wavetank.core.support.secret_texts import format_json
+from wavetank.core.errors import BadInput
+from wavetank.core.interrupts.deadlines import timer
+from wavetank.core.output.safe_text import escape_output
+from wavetank.core.secrets.secret_texts import format_json
 from wavetank.engine.placement import PlacementReport, decide_placement, read_pod_demand
 from wavetank.engine.placing.questions import ALL_WORKLOADS, Question
 from wavetank.invariants.feasibility import Feasible, Infeasible, PlacementStep, Undecided

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from wavetank.cli.terminal import is_quiet, print_stderr
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.core.traces.trace import Trace
 from wavetank.report.output_file import resolve_output
 

@@ -24,13 +24,13 @@ from wavetank.cli.terminal import (
     status_line,
 )
 from wavetank.core.models import model_named
+from wavetank.core.output.brief import as_requested, joined, with_brief
 from wavetank.core.proofs.refinement import (
     format_refinement_coverage,
     is_refinement,
     summarize_refinement_coverage,
 )
-from wavetank.core.support.brief import as_requested, joined, with_brief
-from wavetank.core.support.secret_texts import format_json
+from wavetank.core.secrets.secret_texts import format_json
 from wavetank.core.traces.replay import invariant_level_of
 from wavetank.core.traces.saving import SaveResult, save_traces
 from wavetank.invariants.invariant import Kind

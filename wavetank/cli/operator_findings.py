@@ -74,7 +74,7 @@ class FindingReport:
     ) -> OperatorHuntResult:
         """Hunt, and write the new findings to the configuration file if that is asked for."""
         from wavetank.checks.acceptance import Acceptance
-        from wavetank.core.support.errors import BadInput
+        from wavetank.core.errors import BadInput
         from wavetank.programs.operators.mock_skeleton import mock_skeleton
 
         options = self._options

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 from attrs import evolve
 
 from wavetank.cli.terminal import print_line, print_lines
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.model.cluster.config import KubeConfig
 
 if TYPE_CHECKING:

@@ -36,7 +36,7 @@ from wavetank.cli.options import (
     warn,
 )
 from wavetank.cli.terminal import logged_status_line, print_line, print_lines, print_result
-from wavetank.core.support.errors import BadInput, errors_at
+from wavetank.core.errors import BadInput, errors_at
 from wavetank.core.traces.saving import SaveResult
 from wavetank.core.traces.trace import Trace
 from wavetank.invariants.plurals import format_count
@@ -56,7 +56,7 @@ def hunt_operator_process(options: argparse.Namespace, *, may_fork: bool = False
 
 
 def _hunt(options: argparse.Namespace, *, may_fork: bool) -> int:
-    from wavetank.core.support.jobs import usable_cores
+    from wavetank.core.settings.jobs import usable_cores
     from wavetank.programs.operators.process.hunt import (
         DEFAULT_IDLE_PERIOD_S,
         DEFAULT_IDLE_TIMEOUT_S,

@@ -15,8 +15,8 @@ from wavetank.cli.options import (
     add_timeout_option,
 )
 from wavetank.cli.terminal import print_detail, print_line, print_lines, print_result, status_line
+from wavetank.core.errors import BadInput, errors_at, truncate_name
 from wavetank.core.proofs.catalogue import DEFAULT_TIMEOUT, proof_named, proof_names
-from wavetank.core.support.errors import BadInput, errors_at, truncate_name
 from wavetank.invariants.plurals import format_count
 
 if TYPE_CHECKING:

@@ -10,7 +10,7 @@ from pathlib import Path
 
 from wavetank.cli.conform_report import validate_count_options, validate_theme_names
 from wavetank.cli.terminal import status_line
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.model.apiserver.release import Release
 from wavetank.selftest.conformance.json_lines import read_json_lines, recording_writer
 

@@ -6,7 +6,7 @@ import argparse
 from collections.abc import Sequence
 from pathlib import Path
 
-from wavetank.core.support.errors import BadInput, truncate_name
+from wavetank.core.errors import BadInput, truncate_name
 from wavetank.manifests.files import parse_values_files
 from wavetank.manifests.repository import ReadOptions
 from wavetank.manifests.target_cluster import current_target_cluster

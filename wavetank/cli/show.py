@@ -21,10 +21,10 @@ from wavetank.cli.options import (
     warn_each,
 )
 from wavetank.cli.terminal import is_verbose, print_line, print_result
+from wavetank.core.errors import BadInput, require_known
+from wavetank.core.files.bundled_files import is_bundled, resolve_bundled
 from wavetank.core.models import huntable_model_names, model_named
-from wavetank.core.support.bundled_files import is_bundled, resolve_bundled
-from wavetank.core.support.errors import BadInput, require_known
-from wavetank.core.support.safe_text import escape_output
+from wavetank.core.output.safe_text import escape_output
 from wavetank.core.traces.controllers import only_needed_controllers
 from wavetank.core.traces.replay import replay
 from wavetank.core.traces.trace import Trace

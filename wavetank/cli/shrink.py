@@ -15,7 +15,7 @@ from wavetank.cli.options import (
 )
 from wavetank.cli.terminal import print_lines, print_result
 from wavetank.core.defects.bank import put_back
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.core.traces.controllers import only_needed_controllers
 from wavetank.core.traces.replay import (
     defect_of,

@@ -13,8 +13,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from typing import Any, TextIO
 
-from wavetank.core.support.log_commands import escape_log_commands_in_json
-from wavetank.core.support.safe_text import CONTROL_CHARACTER_ESCAPES as CONTROL_CHARACTER_ESCAPES
+from wavetank.core.output.log_commands import escape_log_commands_in_json
+from wavetank.core.output.safe_text import CONTROL_CHARACTER_ESCAPES as CONTROL_CHARACTER_ESCAPES
 
 
 def discard_output(stream: TextIO) -> None:

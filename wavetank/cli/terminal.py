@@ -21,9 +21,9 @@ from functools import cache
 from typing import TYPE_CHECKING
 
 from wavetank.cli.streams import CONTROL_CHARACTER_ESCAPES as CONTROL_CHARACTER_ESCAPES
-from wavetank.core.support.safe_text import escape_commands, escape_output
-from wavetank.core.support.secret_texts import hide_in_message
-from wavetank.core.support.status_line import live_line, occasional_lines
+from wavetank.core.output.safe_text import escape_commands, escape_output
+from wavetank.core.output.status_line import live_line, occasional_lines
+from wavetank.core.secrets.secret_texts import hide_in_message
 
 if TYPE_CHECKING:
     from rich.console import Console

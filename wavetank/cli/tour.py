@@ -31,9 +31,9 @@ from wavetank.cli.terminal import (
 )
 from wavetank.core.defects.confirmations import title_with_confirmation
 from wavetank.core.defects.defect import Anomaly, Defect
+from wavetank.core.files.bundled_files import resolve_bundled
 from wavetank.core.models import huntable_model_names, model_entry_named
-from wavetank.core.support.bundled_files import resolve_bundled
-from wavetank.core.support.platforms import quote_path
+from wavetank.core.platforms import quote_path
 from wavetank.core.traces.saving import save_traces
 from wavetank.core.traces.trace import CAUSE_TITLE, Trace
 from wavetank.invariants.plurals import format_count

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from wavetank.core.support.brief import with_brief
+from wavetank.core.output.brief import with_brief
 from wavetank.engine.client import Client, F, TimelineOutcome
 from wavetank.engine.coverage import OTHER_TIMINGS, Coverage
 from wavetank.engine.progress import show_progress

@@ -9,9 +9,9 @@ from typing import Any
 
 from attrs import frozen
 
+from wavetank.core.errors import BadInput
 from wavetank.core.runs.run import Run
 from wavetank.core.runs.step_cache import StepCache
-from wavetank.core.support.errors import BadInput
 from wavetank.core.variants.restrictions import Restrictions
 from wavetank.core.variants.warm_ups import WarmUps
 from wavetank.engine.client import Play, SearchBudget

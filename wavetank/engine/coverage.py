@@ -7,7 +7,7 @@ from typing import Any
 
 from attrs import define, evolve, field, frozen
 
-from wavetank.core.support.brief import detail, labelled
+from wavetank.core.output.brief import detail, labelled
 from wavetank.engine.inside_summary import InsideCoverage
 from wavetank.engine.slices import Reduction
 from wavetank.invariants.plurals import format_count, join_first

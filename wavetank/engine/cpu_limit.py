@@ -7,7 +7,7 @@ from contextlib import AbstractContextManager, contextmanager
 from contextvars import ContextVar
 from time import process_time
 
-from wavetank.core.support.context_variables import setting
+from wavetank.core.context_variables import setting
 
 _LIMITS: ContextVar[tuple[CpuLimit, ...]] = ContextVar("cpu_limits", default=())
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
-from wavetank.core.support.brief import joined, with_brief
+from wavetank.core.output.brief import joined, with_brief
 from wavetank.engine.coverage import SearchScope
 from wavetank.invariants.plurals import format_count
 from wavetank.search.assumptions.durations import short_name

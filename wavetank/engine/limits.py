@@ -16,9 +16,9 @@ from typing import Any, NamedTuple
 
 from attrs import evolve
 
+from wavetank.core.algorithms.round_robin import interleave
 from wavetank.core.runs.fair_schedule import StepOrder
 from wavetank.core.runs.step_cache import StepCache
-from wavetank.core.support.round_robin import interleave
 from wavetank.core.variants.convergence import NotConverged
 from wavetank.engine.client import Client
 from wavetank.engine.coverage import Limit

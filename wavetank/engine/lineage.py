@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from functools import partial
 
-from wavetank.core.support.brief import detail, joined, with_brief
+from wavetank.core.output.brief import detail, joined, with_brief
 from wavetank.engine.client import Client, F, TimelineOutcome
 from wavetank.engine.coverage import COMBINATIONS, Coverage
 from wavetank.engine.thresholds import with_fewest_assumptions

@@ -9,7 +9,7 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.engine.placing.caveats import (
     find_retargeted_workloads,
     has_smaller_replacements,

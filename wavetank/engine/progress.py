@@ -8,9 +8,9 @@ from contextlib import ExitStack, contextmanager
 from contextvars import ContextVar
 from time import monotonic
 
-from wavetank.core.support.brief import briefly, joined, with_brief
-from wavetank.core.support.interrupts import sigterm_as_interrupt
-from wavetank.core.support.status_line import status_line_of_test
+from wavetank.core.interrupts.signals import sigterm_as_interrupt
+from wavetank.core.output.brief import briefly, joined, with_brief
+from wavetank.core.output.status_line import status_line_of_test
 from wavetank.invariants.plurals import format_count
 
 SECONDS_BEFORE_PROGRESS = 2.0

@@ -19,8 +19,8 @@ from typing import NamedTuple
 
 from attrs import evolve
 
+from wavetank.core.errors import BadInput
 from wavetank.core.runs.step_cache import StepCache
-from wavetank.core.support.errors import BadInput
 from wavetank.engine.answers import Answer, Counterexample, Question
 from wavetank.engine.client import Play, SearchBudget
 from wavetank.engine.cluster_client import RunFailure

@@ -16,8 +16,8 @@ from typing import Any, NamedTuple, TypeAlias
 
 from attrs import evolve
 
+from wavetank.core.processes.forking import forked_map
 from wavetank.core.runs.step_failures import hang_watchdog, small_step_limit, small_steps_checked
-from wavetank.core.support.forking import forked_map
 from wavetank.engine.answers import FAILED_START, NO_ZONES, NOT_AT_MINIMUM, ON_DELETE
 from wavetank.engine.answers import Answer as Answer
 from wavetank.engine.answers import Answers as Answers

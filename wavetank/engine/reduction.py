@@ -24,9 +24,9 @@ from typing import Any
 
 from attrs import evolve
 
+from wavetank.core.errors import BadInput
+from wavetank.core.output.brief import briefly, detail, joined, with_brief
 from wavetank.core.runs.step_cache import StepCache
-from wavetank.core.support.brief import briefly, detail, joined, with_brief
-from wavetank.core.support.errors import BadInput
 from wavetank.core.variants.convergence import NotConverged
 from wavetank.engine.client import Client, F, TimelineOutcome
 from wavetank.engine.coverage import Coverage

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping
 from functools import partial
 from typing import TypeAlias
 
-from wavetank.core.support.brief import detail, joined, with_brief
+from wavetank.core.output.brief import detail, joined, with_brief
 from wavetank.engine.coverage import COMBINATIONS, OTHER_PLACEMENTS, OTHER_TIMINGS, SearchScope
 from wavetank.engine.job_summary import add_job_runs
 from wavetank.engine.search_order import SearchOrder

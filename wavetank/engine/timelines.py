@@ -6,7 +6,7 @@ from collections.abc import Callable
 from math import inf
 from typing import Any
 
-from wavetank.core.support.brief import with_brief
+from wavetank.core.output.brief import with_brief
 from wavetank.engine.client import Client, F, Play, TimelineOutcome
 from wavetank.engine.progress import counting_timelines, record_covered
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions

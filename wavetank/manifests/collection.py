@@ -10,7 +10,7 @@ from typing import Any
 
 from attrs import evolve, field
 
-from wavetank.core.support.namespaces import current_namespace
+from wavetank.core.settings.namespaces import current_namespace
 from wavetank.manifests.documents import Document
 from wavetank.manifests.located_yaml import (
     ReaderWarning,

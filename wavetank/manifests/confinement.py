@@ -12,7 +12,7 @@ import subprocess
 from collections.abc import Iterable
 from pathlib import Path
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 
 LINK_LEAVES_REPOSITORY = "it is a symbolic link to a path outside the repository"
 OUTSIDE_FIX_HINT = "name the link's target on the command line, or --exclude the link"

@@ -13,8 +13,8 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.namespaces import current_namespace
+from wavetank.core.errors import BadInput
+from wavetank.core.settings.namespaces import current_namespace
 from wavetank.manifests.dump_gaps import MASK
 from wavetank.manifests.gated_fields import (
     current_disabled_gates,

@@ -10,7 +10,7 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from wavetank.core.support.namespaces import current_namespace
+from wavetank.core.settings.namespaces import current_namespace
 from wavetank.manifests.helm_sources import HelmSources
 from wavetank.manifests.located_yaml import (
     LocatedValue,

@@ -16,8 +16,8 @@ from typing import Any
 
 import attrs
 
-from wavetank.core.support.namespaces import current_namespace
-from wavetank.core.support.secret_texts import register_passwords
+from wavetank.core.secrets.secret_texts import register_passwords
+from wavetank.core.settings.namespaces import current_namespace
 from wavetank.manifests.adapters import adapter_for
 from wavetank.manifests.approximations import REPLICATION_CONTROLLER
 from wavetank.manifests.dump_gaps import MASK, require_no_gaps

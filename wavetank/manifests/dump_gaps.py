@@ -13,7 +13,7 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.invariants.plurals import join_first
 from wavetank.manifests.adapters import adapter_for
 from wavetank.manifests.collection import Manifests

@@ -13,7 +13,7 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.core.support.round_robin import interleave
+from wavetank.core.algorithms.round_robin import interleave
 from wavetank.manifests.field_values import (
     FieldPath,
     alternative_values,

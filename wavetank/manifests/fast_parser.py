@@ -13,7 +13,7 @@ from collections.abc import Iterator
 from functools import cache
 from typing import Any, NamedTuple
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.manifests.located_yaml import ReaderWarning, parse_documents
 from wavetank.manifests.scalars import YAML_KEYWORD_VALUES, resolve_json_number, resolve_scalar
 

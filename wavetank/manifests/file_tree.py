@@ -7,8 +7,8 @@ from collections import deque
 from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.input_files import read_bytes
+from wavetank.core.errors import BadInput
+from wavetank.core.files.input_files import read_bytes
 from wavetank.manifests.confinement import LINK_LEAVES_REPOSITORY, Confinement, OutsideRepository
 
 MANIFEST_SUFFIXES = (".yaml", ".yml", ".json")

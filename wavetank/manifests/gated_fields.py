@@ -8,8 +8,8 @@ from contextvars import ContextVar
 from functools import cache
 from typing import Any
 
-from wavetank.core.support.context_variables import setting
-from wavetank.core.support.errors import errors_at
+from wavetank.core.context_variables import setting
+from wavetank.core.errors import errors_at
 from wavetank.manifests.target_cluster import NEXT_RELEASE_HINT, current_target_cluster
 from wavetank.model.api.causes import Cause, FeatureGateCause
 from wavetank.model.api.feature_gates import (

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 from attrs import evolve
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.manifests.documents import Document, split_documents
 from wavetank.manifests.located_yaml import (
     FileExcerpt,

@@ -10,7 +10,7 @@ from typing import Any
 
 from attrs import define, field
 
-from wavetank.core.support.context_variables import setting
+from wavetank.core.context_variables import setting
 from wavetank.manifests.collection import Manifests
 from wavetank.manifests.documents import Document
 

@@ -8,10 +8,10 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.core.support.bundled_files import resolve_bundled
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.input_files import MAX_DUMP_BYTES, MAX_FILE_BYTES
-from wavetank.core.support.input_warnings import report_warning
+from wavetank.core.errors import BadInput
+from wavetank.core.files.bundled_files import resolve_bundled
+from wavetank.core.files.input_files import MAX_DUMP_BYTES, MAX_FILE_BYTES
+from wavetank.core.files.input_warnings import report_warning
 from wavetank.manifests.approximations import (
     as_replica_set,
     generated_secret_names,

@@ -7,8 +7,8 @@ from typing import Any, Literal
 
 from attrs import evolve, field, frozen
 
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.namespaces import current_namespace
+from wavetank.core.errors import BadInput
+from wavetank.core.settings.namespaces import current_namespace
 from wavetank.manifests.located_yaml import LocatedValue, SourceLocation
 
 _PATH_PART = re.compile(r"\[(\d+)]|([^.\[]+)")

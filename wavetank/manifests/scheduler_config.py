@@ -11,8 +11,8 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any
 
+from wavetank.core.errors import BadInput
 from wavetank.core.models import custom_scheduler_plugins
-from wavetank.core.support.errors import BadInput
 from wavetank.manifests.located_yaml import parse_documents, read_text
 from wavetank.model.api.affinity import NodeAffinity
 from wavetank.model.api.codec import Undecodable, decode

@@ -10,8 +10,8 @@ from collections.abc import Iterable
 from contextlib import AbstractContextManager
 from contextvars import ContextVar
 
-from wavetank.core.support.context_variables import setting
-from wavetank.core.support.errors import BadInput, short_repr
+from wavetank.core.context_variables import setting
+from wavetank.core.errors import BadInput, short_repr
 from wavetank.model.api.next_release import NEXT_RELEASE
 from wavetank.model.api.schema.tables import RELEASE
 from wavetank.model.values import frozen

@@ -8,7 +8,7 @@ from typing import Any
 
 from attrs import evolve, field, frozen
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.manifests.confinement import (
     LINK_LEAVES_REPOSITORY,
     OUTSIDE_FIX_HINT,

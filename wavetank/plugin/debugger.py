@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from wavetank.core.support.context_variables import setting
+from wavetank.core.context_variables import setting
 
 
 class UserFrames:
@@ -48,7 +48,7 @@ class UserFrames:
 
 def _hide_inner_frames(traceback: TracebackType) -> None:
     """Let the debugger skip wavetank's frames below the user's line. ``down`` still enters them."""
-    from wavetank.core.support.imported_files import is_users_module
+    from wavetank.core.modules.imported_files import is_users_module
 
     frames = [frame for frame, _ in walk_tb(traceback)]
     inner = []

@@ -11,10 +11,10 @@ from typing import Any
 
 import pytest
 
+from wavetank.core.errors import BadInput
+from wavetank.core.output.failure_listener import announce_failure
 from wavetank.core.runs.run import Run
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.failure_listener import announce_failure
-from wavetank.core.support.fix_limit import fix_seconds_given
+from wavetank.core.settings.fix_limit import fix_seconds_given
 from wavetank.core.traces.trace import Trace, with_section
 from wavetank.engine.fixes.search import FIX_TITLE, not_tried
 from wavetank.engine.fixes.trials import Refutation

@@ -15,13 +15,13 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from wavetank.core.support.brief import briefly
-from wavetank.core.support.failure_listener import STOP_REASON, announce_interrupt, listening
-from wavetank.core.support.interrupts import (
+from wavetank.core.interrupts.signals import (
     RaiseOnce,
     handling_interrupts,
     sigterm_as_interrupt,
 )
+from wavetank.core.output.brief import briefly
+from wavetank.core.output.failure_listener import STOP_REASON, announce_interrupt, listening
 from wavetank.plugin.progress import log_at_once, log_if_slow
 from wavetank.plugin.settings import is_brief
 from wavetank.plugin.trace_origins import expects_failure, note_machine

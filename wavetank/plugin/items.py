@@ -17,14 +17,14 @@ import pytest
 from attrs import evolve
 
 from wavetank.core.defects.defect import Anomaly
+from wavetank.core.errors import BadInput
 from wavetank.core.extensions import invariants_for, load_extensions
+from wavetank.core.files.input_warnings import listen_for_warnings
+from wavetank.core.interrupts.signals import sigterm_as_interrupt
 from wavetank.core.models import model_named
-from wavetank.core.support.brief import as_requested, detail, joined, with_brief
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.input_warnings import listen_for_warnings
-from wavetank.core.support.interrupts import sigterm_as_interrupt
-from wavetank.core.support.platforms import quote_path
-from wavetank.core.support.safe_text import escape_output
+from wavetank.core.output.brief import as_requested, detail, joined, with_brief
+from wavetank.core.output.safe_text import escape_output
+from wavetank.core.platforms import quote_path
 from wavetank.core.traces.controllers import only_needed_controllers
 from wavetank.core.traces.disturbances import why_nothing_is_tested
 from wavetank.core.traces.drift import are_extensions_unchanged

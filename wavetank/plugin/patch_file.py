@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from wavetank.core.support.safe_text import escape_output
+from wavetank.core.output.safe_text import escape_output
 from wavetank.plugin.trace_files import trace_folder_of
 from wavetank.report.patch_file import apply_command, save_patch
 

@@ -11,10 +11,10 @@ from time import monotonic
 
 import pytest
 
-from wavetank.core.support.brief import briefly
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.safe_text import escape_output
-from wavetank.core.support.status_line import (
+from wavetank.core.errors import BadInput
+from wavetank.core.output.brief import briefly
+from wavetank.core.output.safe_text import escape_output
+from wavetank.core.output.status_line import (
     StatusLine,
     live_line,
     occasional_lines,

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from wavetank.core.support.errors import BadInput, errors_at
-from wavetank.core.support.extras import require_package
+from wavetank.core.errors import BadInput, errors_at
+from wavetank.core.modules.extras import require_package
 from wavetank.plugin.options import get_int_setting, get_setting
 
 if TYPE_CHECKING:

@@ -15,8 +15,8 @@ from warnings import WarningMessage
 
 import pytest
 
-from wavetank.core.support.log_commands import escape_inline_log_commands
-from wavetank.core.support.safe_text import escape_output
+from wavetank.core.output.log_commands import escape_inline_log_commands
+from wavetank.core.output.safe_text import escape_output
 from wavetank.plugin.summary import BRIEF_ATTRIBUTE
 
 _COLOUR = re.compile(r"\x1b\[[0-9;]*m")

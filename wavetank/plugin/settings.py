@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from wavetank.core.support.brief import wants_full_reports
+from wavetank.core.output.brief import wants_full_reports
 
 _BRIEF_KEY = pytest.StashKey[bool]()
 

@@ -10,7 +10,7 @@ import json
 from collections.abc import Iterable, Iterator
 from typing import Any
 
-from wavetank.core.support.brief import briefly
+from wavetank.core.output.brief import briefly
 from wavetank.plugin.settings import is_brief
 
 BRIEF_ATTRIBUTE = "wavetank_summaries"

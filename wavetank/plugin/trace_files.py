@@ -29,8 +29,8 @@ def is_trace_file(path: Path) -> bool:
     A damaged trace must fail as a test and not vanish. A file that is not valid JSON therefore
     counts if it begins like a trace or is named like one.
     """
-    from wavetank.core.support.errors import BadInput
-    from wavetank.core.support.input_files import read_bytes, searchable_text
+    from wavetank.core.errors import BadInput
+    from wavetank.core.files.input_files import read_bytes, searchable_text
 
     try:
         content = read_bytes(path)

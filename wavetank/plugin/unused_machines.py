@@ -15,8 +15,8 @@ from typing import Any
 
 import pytest
 
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.input_files import read_bytes
+from wavetank.core.errors import BadInput
+from wavetank.core.files.input_files import read_bytes
 from wavetank.plugin.options import trace_folder_of
 from wavetank.stateful.support.user_source import importers_of, last_name, parse_file
 

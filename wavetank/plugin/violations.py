@@ -8,13 +8,13 @@ from typing import Any
 
 import pytest
 
+from wavetank.core.errors import BadInput
 from wavetank.core.models import model_named
+from wavetank.core.output.failure_listener import STOP_REASON
+from wavetank.core.platforms import relative_path
 from wavetank.core.runs.run import Run
 from wavetank.core.runs.shrink import shrink
 from wavetank.core.runs.step_failures import InvariantRaised
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.failure_listener import STOP_REASON
-from wavetank.core.support.platforms import relative_path
 from wavetank.core.traces.machines import find_machine
 from wavetank.core.traces.record import build_trace
 from wavetank.core.traces.saving import save_traces

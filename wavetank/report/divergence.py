@@ -13,10 +13,10 @@ from typing import Any
 import attrs
 from attrs import frozen
 
+from wavetank.core.algorithms.differences import Difference, find_differences
 from wavetank.core.defects.defect import Anomaly
 from wavetank.core.runs.run import why_not_enabled
 from wavetank.core.scene import Event, diff_cards
-from wavetank.core.support.differences import Difference, find_differences
 from wavetank.core.traces.drift import SkippedStep
 from wavetank.core.traces.replay import defect_of
 from wavetank.core.traces.trace import Trace

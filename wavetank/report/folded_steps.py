@@ -6,8 +6,8 @@ import re
 from collections.abc import Callable, Iterator, Sequence
 from itertools import groupby
 
+from wavetank.core.output.brief import briefly
 from wavetank.core.scene import Fate
-from wavetank.core.support.brief import briefly
 from wavetank.core.traces.disturbances import is_disturbance
 from wavetank.core.traces.trace import CAUSE_TITLE, Trace
 from wavetank.invariants.plurals import first_items, format_count

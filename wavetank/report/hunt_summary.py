@@ -11,7 +11,7 @@ from attrs import asdict
 from wavetank.core.defects.bank import all_defects
 from wavetank.core.defects.defect import Anomaly
 from wavetank.core.models import custom_rules, model_named
-from wavetank.core.support.brief import joined, with_brief
+from wavetank.core.output.brief import joined, with_brief
 from wavetank.invariants.invariant import is_user_declared
 from wavetank.invariants.plurals import format_count, join_first
 from wavetank.model.faults import fault_label

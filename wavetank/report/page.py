@@ -12,7 +12,7 @@ from pathlib import Path
 from string import Template
 from typing import Any
 
-from wavetank.core.support.secret_texts import format_json
+from wavetank.core.secrets.secret_texts import format_json
 from wavetank.core.traces.trace import Trace
 from wavetank.report.output_file import write_atomically
 from wavetank.report.page_data import build_page_data

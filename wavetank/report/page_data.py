@@ -13,6 +13,7 @@ from typing import Any
 
 from attrs import evolve
 
+from wavetank.core.algorithms.bisection import first_where
 from wavetank.core.defects.bank import put_back
 from wavetank.core.defects.confirmations import title_with_confirmation
 from wavetank.core.defects.defect import Anomaly
@@ -20,7 +21,6 @@ from wavetank.core.extensions import invariants_for
 from wavetank.core.proofs.refinement import refinement_invariant, refinement_names
 from wavetank.core.runs.run import state_after
 from wavetank.core.scene import Arrow, Card, Event, Fact, MessageKind, Note
-from wavetank.core.support.bisection import first_where
 from wavetank.core.traces.drift import DriftDetector, SkippedStep
 from wavetank.core.traces.outage_section import parse_outage
 from wavetank.core.traces.replay import ReplayResult, defect_of, invariant_level_label, replay

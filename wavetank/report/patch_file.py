@@ -6,9 +6,9 @@ import os
 from collections.abc import Sequence
 from pathlib import Path
 
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.own_files import delete_if_unedited, save_own_file
-from wavetank.core.support.platforms import quote_path
+from wavetank.core.errors import BadInput
+from wavetank.core.files.own_files import delete_if_unedited, save_own_file
+from wavetank.core.platforms import quote_path
 
 PATCH_FILE_NAME = "fixes.patch"
 

@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 
 from attrs import define, field, frozen
 
-from wavetank.core.support.secret_texts import format_json
+from wavetank.core.secrets.secret_texts import format_json
 from wavetank.core.traces.secret_copies import without_secret_copies
 from wavetank.core.traces.trace import Trace
 from wavetank.report.focus import EventRanker

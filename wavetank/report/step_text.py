@@ -6,8 +6,8 @@ from collections.abc import Container, Iterator, Sequence
 from itertools import groupby
 from typing import Any, TypeVar
 
+from wavetank.core.output.brief import detail
 from wavetank.core.runs.recovery import RecoveryResult
-from wavetank.core.support.brief import detail
 from wavetank.core.traces.trace import Trace
 from wavetank.invariants.plurals import format_count
 

@@ -12,12 +12,12 @@ from attrs import evolve
 
 from wavetank.core.defects.bank import put_back
 from wavetank.core.extensions import Extension, loaded_extensions
+from wavetank.core.output.brief import briefly
+from wavetank.core.output.safe_text import escape_commands, escape_output
+from wavetank.core.platforms import quote_argument, relative_path, with_slashes
 from wavetank.core.runs.recovery import RecoveryResult
 from wavetank.core.runs.step_failures import IMPLICIT_INVARIANTS
 from wavetank.core.scene import Scene
-from wavetank.core.support.brief import briefly
-from wavetank.core.support.platforms import quote_argument, relative_path, with_slashes
-from wavetank.core.support.safe_text import escape_commands, escape_output
 from wavetank.core.traces.machines import ONE_LINE_CLAIM_ATTRIBUTE, find_machine
 from wavetank.core.traces.replay import (
     ReplayStep,

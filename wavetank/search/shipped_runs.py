@@ -11,9 +11,9 @@ from contextlib import suppress
 from functools import cache
 from typing import Any
 
+from wavetank.core.errors import BadInput
+from wavetank.core.files.bundled_files import catalogue_traces
 from wavetank.core.runs.run import Run, describe_unknown_value
-from wavetank.core.support.bundled_files import catalogue_traces
-from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.trace_file import read_trace
 from wavetank.invariants.checker import Checker
 from wavetank.model.interface import Action

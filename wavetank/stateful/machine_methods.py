@@ -11,7 +11,7 @@ from inspect import iscoroutinefunction, isgeneratorfunction, signature
 from types import FrameType
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.core.traces.objects_read import FAILED_WAIT, report_failed_call
 from wavetank.stateful.execution.concurrency.scheduler import BackgroundTask
 from wavetank.stateful.execution.execution import Execution

@@ -24,7 +24,7 @@ from wavetank.checks.whatif.drains import evaluate_upgrade
 from wavetank.checks.whatif.evaluation import WhatIfEvaluation
 from wavetank.checks.whatif.result import WhatIfResult
 from wavetank.cli import main
-from wavetank.core.support.deadlines import DeadlineExceeded
+from wavetank.core.interrupts.deadlines import DeadlineExceeded
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.apiserver.watch_cache import CachedObject
 from wavetank.model.client.index import InformerCache

@@ -24,7 +24,7 @@ from tests.checks.whatif.dumps import (
 )
 from wavetank.checks.whatif import node_loss
 from wavetank.cli import main
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 
 TWO = node("n1"), node("n2")
 ZONES = node("n1", zone="a"), node("n2", zone="b"), node("n3", zone="c")

@@ -13,7 +13,7 @@ from wavetank.core.conditions.goals import component_of
 from wavetank.core.conditions.recording import record_condition_coverage
 from wavetank.core.conditions.report import condition_report, format_components, format_gaps
 from wavetank.core.defects.source_edit import SourceEdit, apply_edits
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 
 SOURCE = '''
 from functools import cache

@@ -14,7 +14,7 @@ from wavetank.core.defects.bank import (
     register_defect,
 )
 from wavetank.core.defects.defect import Anomaly, Defect, Replacement
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.core.traces.trace_file import read_trace
 from wavetank.model.raft import commit
 from wavetank.model.raft.conf_change import Configuration

@@ -11,7 +11,7 @@ from tests.core.traces.test_secret_copies import pods_after, trace_of
 from tests.core.variants.shared_starts import shared_starts  # noqa: F401
 from tests.report.explanation.scenarios import resource, service, workload
 from tests.support.apart import PRELOAD_FILTER, run_pytest_in_fork
-from wavetank.core.support.secret_texts import hide_in_message
+from wavetank.core.secrets.secret_texts import hide_in_message
 from wavetank.core.traces.trace_file import dump_trace, load_trace
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap

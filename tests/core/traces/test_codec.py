@@ -8,7 +8,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.support.paths import TESTS
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.core.traces.codec import from_json_data, to_json_data
 from wavetank.model.api.config import ConfigMap
 from wavetank.model.api.custom_resources import CustomResource

@@ -7,7 +7,7 @@ import pytest
 from attrs import evolve
 
 from tests.support.paths import ROOT
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.core.traces.trace_file import MAX_ACTIONS, dump_trace, load_trace
 from wavetank.plugin.trace_files import is_trace_file
 

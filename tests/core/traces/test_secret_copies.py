@@ -13,8 +13,8 @@ import yaml
 from tests.core.variants.shared_starts import shared_starts  # noqa: F401
 from tests.support.apart import run_pytest_in_fork
 from wavetank.cli import main
+from wavetank.core.errors import BadInput
 from wavetank.core.runs.run import state_digests
-from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.replay import replay, run_enabled_steps
 from wavetank.core.traces.trace import Trace
 from wavetank.core.traces.trace_file import dump_trace, load_trace, read_trace

@@ -15,7 +15,7 @@ from tests.core.variants.shared_starts import shared_starts  # noqa: F401
 from tests.report.explanation.scenarios import resource, service, workload
 from tests.stateful.apps import run_test
 from wavetank import ControlPlaneConfig
-from wavetank.core.support.secret_texts import HIDDEN_IN_MESSAGES, HIDDEN_IN_TRACES, hide_in_message
+from wavetank.core.secrets.secret_texts import HIDDEN_IN_MESSAGES, HIDDEN_IN_TRACES, hide_in_message
 from wavetank.core.traces.trace_file import dump_trace, load_trace
 from wavetank.manifests.data_paths import walk_values
 from wavetank.manifests.read import read_manifests_text

@@ -8,7 +8,7 @@ import pytest
 from attrs import evolve
 
 from tests.support.paths import ROOT
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.core.traces.saving import ProvisionalTraces
 from wavetank.core.traces.trace import Section, Trace
 from wavetank.core.traces.trace_file import (

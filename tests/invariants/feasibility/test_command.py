@@ -10,7 +10,7 @@ import yaml
 
 from tests.invariants.feasibility.clusters import HOST, REQUIRED, ZONE, placement_problem
 from wavetank.cli import main
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.invariants.feasibility.grouping import scheduling_signature
 from wavetank.manifests import read_manifests
 from wavetank.manifests.dump import read_dump

@@ -6,8 +6,8 @@ from random import Random
 import pytest
 
 from wavetank.cli import linearizable, main
+from wavetank.core.errors import BadInput
 from wavetank.core.histories import jepsen
-from wavetank.core.support.errors import BadInput
 from wavetank.invariants.histories.offline import check_linearizability
 
 

@@ -13,8 +13,8 @@ from hypothesis import strategies as st
 
 from tests.support.external_data import skip_unless_exists
 from tests.support.paths import SHARED
+from wavetank.core.errors import BadInput
 from wavetank.core.histories.jepsen import read_history
-from wavetank.core.support.errors import BadInput
 from wavetank.invariants.histories.offline import (
     Operation,
     check_linearizability,

@@ -12,8 +12,8 @@ from tests.support.apart import ProcessResult, run_in_fork
 from tests.support.paths import ROOT
 from wavetank.cli import main
 from wavetank.core.models import all_models, invariant_modules_of, model_named
+from wavetank.core.modules.added_invariants import added_files
 from wavetank.core.registration import CUSTOM_CONTROLLER_INVARIANTS
-from wavetank.core.support.added_invariants import added_files
 from wavetank.stateful import KubeMachine, RaftMachine
 from wavetank.stateful.options.built_in_invariants import SelectedInvariants
 from wavetank.stateful.options.machine_options import read_machine_options

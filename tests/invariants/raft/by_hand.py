@@ -14,7 +14,7 @@ from typing import Any
 from attrs import evolve as attrs_evolve
 
 from wavetank.core.models import model_entry_named
-from wavetank.core.support.discovery import invariant_modules
+from wavetank.core.modules.discovery import invariant_modules
 from wavetank.invariants.invariant import Invariant, Kind, Level, declared_invariants
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap

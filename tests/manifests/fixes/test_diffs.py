@@ -9,7 +9,7 @@ import pytest
 import yaml
 
 from tests.support.hostile_text import HOSTILE, assert_inert
-from wavetank.core.support.safe_text import escape_output
+from wavetank.core.output.safe_text import escape_output
 from wavetank.manifests import read_manifests
 from wavetank.manifests.fixes.diffs import NO_CONTEXT_NOTE
 from wavetank.manifests.fixes.edits import Edit

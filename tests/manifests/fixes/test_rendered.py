@@ -9,7 +9,7 @@ import yaml
 
 from wavetank.checks.findings import ManifestFinding
 from wavetank.checks.locations import object_index
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.manifests.fixes.edits import Edit
 from wavetank.manifests.fixes.merging import MergedFixes, pop_fixes, record_fix
 from wavetank.manifests.fixes.patches import build_patch

@@ -20,9 +20,9 @@ from tests.manifests.fixes.test_rendered import (
 )
 from tests.manifests.fixes.test_rendered import in_project as in_project
 from wavetank.cli import main
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.safe_text import escape_output
-from wavetank.core.support.secret_texts import format_json
+from wavetank.core.errors import BadInput
+from wavetank.core.output.safe_text import escape_output
+from wavetank.core.secrets.secret_texts import format_json
 from wavetank.manifests.dump import read_dump
 from wavetank.manifests.fixes.diffs import NO_CONTEXT_NOTE
 from wavetank.manifests.fixes.merging import MergedFixes, pop_fixes, record_fix

@@ -7,8 +7,8 @@ import pytest
 from tests.checks.pairs import SERVICE, THREE, shop
 from tests.manifests.repository.layouts import BASE, chart, read, replicas, unread, write
 from wavetank.cli import main
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.namespaces import use_default_namespace
+from wavetank.core.errors import BadInput
+from wavetank.core.settings.namespaces import use_default_namespace
 from wavetank.manifests.dump import read_dump
 from wavetank.manifests.file_tree import FileTree
 from wavetank.manifests.repository import Renderer

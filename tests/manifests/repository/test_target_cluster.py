@@ -11,7 +11,7 @@ from tests.manifests.repository.layouts import URL, chart, gitops_object, read, 
 from tests.manifests.test_newer_fields import autoscaler
 from tests.support.apart import run_pytest_in_fork
 from wavetank.cli import main
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.engine.acceptance.config_file import read_config
 from wavetank.manifests.target_cluster import TargetCluster, parse_api_versions, parse_kube_version
 from wavetank.stateful import KubeMachine, ReadOptions

@@ -19,7 +19,7 @@ from tests.checks.whatif.dumps import (
     with_disk,
     zone_spread,
 )
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.invariants.kube.oracle.filters import find_unfit_reason
 from wavetank.manifests.scheduler_config import read_scheduler_config
 from wavetank.model.api.label_keys import with_label_keys_merged

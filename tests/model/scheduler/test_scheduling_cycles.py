@@ -8,10 +8,10 @@ from tests.checks.whatif.dumps import csi_node, decode_items, node, pods, with_d
 from tests.model.controllers.conftest import ControllerDriver
 from wavetank import Plugin, Refusal, Wait
 from wavetank.core.defects.kube.f11_cascade import HIGH
+from wavetank.core.errors import BadInput
 from wavetank.core.extensions import lookup_invariant
 from wavetank.core.extensions.scheduler_plugins import validate_plugin
 from wavetank.core.runs.run import Run
-from wavetank.core.support.errors import BadInput
 from wavetank.core.variants.scheduler import ONE_PER_NODE, TWO_SCHEDULERS, config_in_zones, web_pod
 from wavetank.invariants.checker import Checker
 from wavetank.model.api.json_mapping import UntypedFields

@@ -9,7 +9,7 @@ from attrs import evolve
 from tests.support.paths import ROOT
 from tests.support.real_programs import require_control_plane
 from wavetank.cli import main
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.core.traces.shrinking import is_cut_short, mark_cut_short
 from wavetank.core.traces.trace_file import read_trace
 from wavetank.search.hunts import run_shrinker

@@ -9,7 +9,7 @@ import pytest
 
 from tests.support.real_programs import require_control_plane
 from wavetank.cli import main
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.programs.kubernetes import releases
 from wavetank.programs.kubernetes.releases import find_release
 

@@ -14,7 +14,7 @@ from tests.programs.operators.support import (
     hunt_for,
     run_creation_scenario,
 )
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.invariants.served.state_comparison import describe_final_differences
 from wavetank.programs.operators.installation import load_operator_cluster
 from wavetank.programs.operators.manager import manager_in_config

@@ -16,7 +16,7 @@ from tests.programs.operators.support import (
 )
 from tests.programs.operators.test_as_shipped import MANAGER
 from wavetank.cli.operator import print_timeline
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.programs.operators.failures import OperatorFailures
 from wavetank.programs.operators.hunt import OperatorHunt
 from wavetank.programs.operators.installation import load_operator_cluster

@@ -16,7 +16,7 @@ from tests.programs.operators.support import (
     run_creation_scenario,
     write_fault,
 )
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.model.api.object_codec import encode_object
 from wavetank.programs.operators.hunt import OperatorHunt
 from wavetank.programs.operators.program import OperatorProgram

@@ -11,7 +11,7 @@ from tests.programs.operators.support import (
 )
 from wavetank.cli import main
 from wavetank.cli.operator import print_timeline
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.programs.operators.plan import OperatorPlan
 from wavetank.programs.operators.request_text import is_kopf_bookkeeping
 

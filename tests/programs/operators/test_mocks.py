@@ -18,7 +18,7 @@ from tests.programs.operators.support import (
 from tests.support.real_programs import require_kubectl
 from wavetank import mock_exec, mock_http
 from wavetank.cli import main
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.core.traces.replay import replay
 from wavetank.core.traces.trace_file import dump_trace, load_trace
 from wavetank.model.api.object_codec import decode_object

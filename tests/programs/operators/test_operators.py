@@ -11,8 +11,8 @@ pytest.importorskip("h11", reason="pip install h11")
 pytest.importorskip("time_machine", reason="pip install time-machine")
 
 from tests.programs.operators.support import WITH_PODS, small_cluster, write_fault
+from wavetank.core.errors import BadInput
 from wavetank.core.extensions import load_extensions
-from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.replay import replay
 from wavetank.core.traces.trace_file import dump_trace, load_trace
 from wavetank.programs.operators.hunt import OperatorHunt, replay_with_operator

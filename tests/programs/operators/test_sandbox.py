@@ -15,7 +15,7 @@ from tests.programs.operators.support import (
     story_lines,
     write_fault,
 )
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.programs.operators import fork_server
 from wavetank.programs.serve.fault_schedule import FaultSchedule
 from wavetank.search.hunts.budget import Budget

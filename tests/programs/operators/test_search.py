@@ -16,7 +16,7 @@ from tests.programs.operators.support import (
     write_operator_file,
 )
 from wavetank.cli import main
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.model.api.object_codec import decode_object
 from wavetank.programs.operators.plan import OperatorPlan, attach_plan, plan_from_trace
 from wavetank.programs.operators.script import read_script

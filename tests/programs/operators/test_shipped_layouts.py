@@ -12,7 +12,7 @@ from tests.programs.operators.support import (
 )
 from tests.programs.operators.test_accepted_findings import write_operator, write_samples
 from wavetank.checks.known_findings import KnownFindings
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.programs.operators.hunt import OperatorHunt
 from wavetank.programs.operators.installation import load_operator_cluster
 from wavetank.programs.operators.program import OperatorProgram

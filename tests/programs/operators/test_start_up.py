@@ -18,7 +18,7 @@ from tests.programs.operators.support import (
 )
 from tests.support.real_programs import require_program
 from wavetank.cli import main
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.programs.operators.hunt import OperatorHunt
 from wavetank.programs.operators.installation import load_operator_cluster
 from wavetank.programs.operators.mock_skeleton import mock_skeleton

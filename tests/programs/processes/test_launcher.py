@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.programs.etcd.server import find_binary, run_etcd
 from wavetank.programs.processes.launcher import Process, free_ports, is_listening, run_program
 

@@ -11,8 +11,8 @@ from attrs import evolve
 from tests.programs.serve.api_client import Client, path_of, pod_spec, workload_spec
 from tests.support.clock import HANG_SECONDS
 from tests.support.real_programs import require_program
+from wavetank.core.errors import BadInput
 from wavetank.core.runs.run import state_digests
-from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.trace_file import dump_trace, load_trace
 from wavetank.model.cluster.clients import Call
 from wavetank.model.digest import digest

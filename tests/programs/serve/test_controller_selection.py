@@ -10,7 +10,7 @@ import pytest
 from tests.programs.serve.test_access import POD, PODS, send
 from tests.support.clock import HANG_SECONDS
 from tests.support.real_programs import require_program
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.core.traces.replay import replay
 from wavetank.invariants import applicability
 from wavetank.programs.serve.cluster import empty_cluster_config, serving

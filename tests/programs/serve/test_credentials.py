@@ -9,7 +9,7 @@ import pytest
 
 from tests.programs.serve.webhook_server import secret_path, send_request, send_to_port
 from tests.support.real_programs import require_program
-from wavetank.core.support.secret_path import new_secret_path
+from wavetank.core.servers.secret_path import new_secret_path
 from wavetank.core.traces.replay import replay
 from wavetank.core.traces.tokens import without_tokens
 from wavetank.core.traces.trace_file import read_trace

@@ -11,7 +11,7 @@ from tests.programs.serve.test_access import POD, PODS
 from tests.programs.serve.test_webhooks import MAPS, config_map_body
 from tests.programs.serve.webhook_server import connect, secret_path
 from wavetank.cli import main
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.programs.serve import serving
 from wavetank.programs.serve.cluster import load_cluster_config
 from wavetank.programs.serve.cross_origin import cross_origin_refusal_reason, parse_allowed_host

@@ -4,7 +4,7 @@ import pytest
 from attrs import evolve
 
 from tests.programs.serve.api_client import Client, pod_spec
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.programs.serve import serving
 from wavetank.programs.serve.cluster import empty_cluster_config
 from wavetank.programs.serve.controller_selection import with_controllers

@@ -10,7 +10,7 @@ import pytest
 from tests.programs.serve.webhook_server import send_request
 from tests.support.real_programs import require_node_package, require_program
 from wavetank.cli import main
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.programs.serve import serving, tokens
 
 MAPS = "/api/v1/namespaces/default/configmaps"

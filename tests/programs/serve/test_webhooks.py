@@ -17,8 +17,8 @@ from tests.programs.serve.webhook_server import (
     send_request,
 )
 from tests.support.clock import HANG_SECONDS
+from wavetank.core.errors import BadInput
 from wavetank.core.models import model_named
-from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.trace_file import read_trace
 from wavetank.model.api.json_mapping import freeze
 from wavetank.programs.serve import serving, webhook_client

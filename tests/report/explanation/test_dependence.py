@@ -4,7 +4,7 @@ import pytest
 
 from tests.report.explanation.scenarios import explain, resource, start, workload
 from wavetank import ControlPlaneConfig, writes_succeed
-from wavetank.core.support.brief import briefly
+from wavetank.core.output.brief import briefly
 from wavetank.plugin.simulations import traces_of_failure
 from wavetank.stateful import FullMachine
 

@@ -10,8 +10,8 @@ import yaml
 from tests.report.explanation.scenarios import workload
 from tests.support.apart import run_in_fork, run_pytest_in_fork
 from wavetank.cli import main
+from wavetank.core.errors import BadInput
 from wavetank.core.runs.step_failures import NO_STEP_RAISES
-from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.trace import Trace, with_section
 from wavetank.core.traces.trace_file import dump_trace, load_trace, read_trace
 from wavetank.model.cluster.config import KubeConfig

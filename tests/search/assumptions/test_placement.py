@@ -9,11 +9,11 @@ from attrs import evolve
 
 from tests.docs.output import assert_documented
 from wavetank import FrozenMap, load_manifest_model
+from wavetank.core.errors import BadInput
 from wavetank.core.extensions import invariants_for
 from wavetank.core.models import model_named
 from wavetank.core.runs.fair_schedule import FairSchedule
 from wavetank.core.runs.run import Run
-from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.codec import from_json_data, to_json_data
 from wavetank.core.variants.convergence import pending_work
 from wavetank.core.variants.restrictions import Restrictions, with_cluster_config

@@ -7,7 +7,7 @@ import pytest
 from attrs import evolve, frozen
 
 from tests.search.explore.questions import invariant, search_problem
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.invariants.invariant import Kind
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action, Component, Model, Rule, Transition

@@ -12,7 +12,7 @@ import pytest
 from attrs import evolve, frozen
 
 from tests.search.explore.questions import invariant
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.model.interface import Action, Component, Model, Rule, Transition
 from wavetank.search.explore.explore import explore
 from wavetank.search.explore.fingerprints import Fingerprinter

@@ -3,11 +3,11 @@
 import pytest
 
 from wavetank.core.defects.bank import defect_named, put_back
+from wavetank.core.errors import BadInput
 from wavetank.core.extensions import invariants_for
 from wavetank.core.models import model_named
 from wavetank.core.runs.run import Run
 from wavetank.core.runs.shrink import shrink
-from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.replay import replay, replay_without_defect
 from wavetank.search.hunts.budget import Budget
 from wavetank.search.hunts.hunt import HuntProgress, hunt

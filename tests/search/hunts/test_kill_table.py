@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.search.hunts.detection_benchmark import (
     DetectionCache,
     DetectionResult,

@@ -8,11 +8,11 @@ import pytest
 from attrs import evolve
 
 from wavetank.core.defects.bank import put_back
+from wavetank.core.errors import BadInput
+from wavetank.core.files.bundled_files import resolve_bundled
 from wavetank.core.runs.run import Run, why_not_enabled
 from wavetank.core.runs.shrink import shrink
 from wavetank.core.runs.step_cache import StepCache
-from wavetank.core.support.bundled_files import resolve_bundled
-from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.saving import ProvisionalTraces, save_traces
 from wavetank.core.traces.trace_file import read_trace
 from wavetank.invariants.checker import Checker

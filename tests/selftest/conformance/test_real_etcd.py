@@ -10,7 +10,7 @@ from attrs import evolve
 
 from tests.support.clock import HANG_SECONDS
 from wavetank.core.defects.bank import defect_named, put_back
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.model.etcd.lease_requests import LeaseGrant
 from wavetank.model.etcd.requests import Compact, Put, Txn
 from wavetank.model.etcd.watch_stream import WatchCreate

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.selftest.conformance.kubelet.fault_injection import find_violation_under_faults
 from wavetank.selftest.conformance.kubelet.replay import (
     first_unexpected_difference,

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.model.apiserver.release import RELEASES, V1_20
 from wavetank.selftest.conformance.json_lines import read_json_lines
 from wavetank.selftest.conformance.kubernetes.baseline import mark_response_agreement

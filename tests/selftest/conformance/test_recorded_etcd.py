@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from wavetank.core.defects.bank import defect_named, put_back
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.selftest.conformance.etcd.recording import first_difference, read_sequences
 from wavetank.selftest.conformance.json_lines import read_json_lines, recording_writer
 

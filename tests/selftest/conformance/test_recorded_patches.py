@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.model.apiserver.release import V1_34
 from wavetank.selftest.conformance.kubernetes.recording import parse_sequence, read_recording
 from wavetank.selftest.conformance.kubernetes.replay import replay_sequence

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.selftest.conformance.raft.directive import Argument, parse_directive
 from wavetank.selftest.conformance.raft.go_text import (
     ParseError,

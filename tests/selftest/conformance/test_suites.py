@@ -10,7 +10,7 @@ import pytest
 
 from wavetank.cli import main
 from wavetank.cli.conform import SUITE_MODULES
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.selftest.conformance.json_lines import read_json_lines
 from wavetank.selftest.conformance.raft_trace.record import Plan, record
 from wavetank.selftest.conformance.raft_trace.write import as_lines

@@ -7,7 +7,7 @@ import pytest
 
 from tests.selftest.conformance.known_differences import RECORDED, unexpected_differences
 from wavetank.cli import main
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.manifests.read import read_manifests_text
 from wavetank.model.api.client_rules.apply_constraints import (
     CROSS_FIELD_VALIDATORS,

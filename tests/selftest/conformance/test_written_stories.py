@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.selftest.conformance.cluster.recording import read_scenarios
 from wavetank.selftest.conformance.cluster.replay import first_difference, run_on_model
 from wavetank.selftest.conformance.cluster.scripts import read_script

@@ -9,7 +9,7 @@ from textwrap import dedent
 import pytest
 
 from wavetank.cli import main
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.selftest.mutants import campaign
 from wavetank.selftest.mutants.campaign import (
     VerdictCache,

@@ -11,8 +11,8 @@ from hypothesis.stateful import invariant
 
 from tests.docs.output import assert_documented
 from tests.stateful.traffic_apps import app, ingress, manifest, timing, write
+from wavetank.core.errors import BadInput
 from wavetank.core.runs.enabled_actions import enabled_actions
-from wavetank.core.support.errors import BadInput
 from wavetank.model.cluster.request_changes import RequestChanges
 from wavetank.model.cluster.request_targets import resolve_needs
 from wavetank.model.evolve import evolve

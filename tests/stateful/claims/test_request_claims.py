@@ -7,7 +7,7 @@ from hypothesis.stateful import invariant, rule, run_state_machine_as_test
 
 import wavetank
 from tests.stateful.traffic_apps import app, timing, write
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.stateful import KubeMachine, RaftMachine, requests_succeed
 
 FEW_RUNS = {"max_examples": 3, "stateful_step_count": 5, "database": None, "derandomize": True}

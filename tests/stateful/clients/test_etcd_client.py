@@ -3,8 +3,8 @@
 import pytest
 
 from wavetank import EtcdConfig
+from wavetank.core.errors import BadInput
 from wavetank.core.models import model_named
-from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.bounds import check_config
 from wavetank.etcd import Compare, DeleteRange, EtcdError, Put, Range, Txn
 from wavetank.model.etcd.config import OperatorConfig, ServerConfig

@@ -11,7 +11,7 @@ from tests.stateful.apps import (
     run_test,
 )
 from wavetank import read_trace, replay, save_trace
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.stateful import FullMachine, KubeMachine, NetworkMachine
 
 pytestmark = pytest.mark.slow

@@ -1,7 +1,7 @@
 """Machines whose one procedure is a function of the test."""
 
 from tests.stateful.apps import counterexample, run_test
-from wavetank.core.support.brief import briefly
+from wavetank.core.output.brief import briefly
 from wavetank.stateful import EtcdMachine, RunbookMachine, procedure
 
 

@@ -22,7 +22,7 @@ from tests.stateful.concurrency.machines import (
     machine_of,
     summary_of,
 )
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.model.digest import digest
 from wavetank.model.raft.group.clocks import TimeOut
 from wavetank.stateful import RaftMachine, procedure

@@ -18,7 +18,7 @@ from tests.stateful.concurrency.machines import (
     summary_of,
 )
 from wavetank import eventually
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.core.traces.trace_file import dump_trace, load_trace
 from wavetank.stateful import procedure
 

@@ -18,7 +18,7 @@ from wavetank import (
     requests_succeed,
     writes_succeed,
 )
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.search.assumptions.assumptions import Assumptions
 from wavetank.search.assumptions.leaders import ROLE_TITLES, LeaderSpace

@@ -16,9 +16,9 @@ from wavetank import (
     Restrictions,
     controller,
 )
+from wavetank.core.errors import BadInput
 from wavetank.core.runs.fair_schedule import FairSchedule
 from wavetank.core.runs.run import Run
-from wavetank.core.support.errors import BadInput
 from wavetank.core.variants.control_plane import describe_control_plane, with_control_plane
 from wavetank.invariants.checker import Checker
 from wavetank.model.api.kind_names import QueryError

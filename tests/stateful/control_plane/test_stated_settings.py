@@ -13,7 +13,7 @@ from wavetank import (
     RaftConfig,
     SchedulerConfig,
 )
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.core.traces.trace_file import read_trace
 from wavetank.core.variants.control_plane import with_control_plane
 from wavetank.model.digest import digest

@@ -5,7 +5,7 @@ from attrs import evolve
 
 from tests.stateful.control_plane.observe import holder, seconds_until
 from wavetank import BadInput, ControlPlaneConfig, FullConfig, KubeConfig
-from wavetank.core.support.input_warnings import listen_for_warnings
+from wavetank.core.files.input_warnings import listen_for_warnings
 from wavetank.core.variants.control_plane import describe_control_plane, with_control_plane
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Container, Pod, PodSpec

@@ -8,7 +8,7 @@ from tests.stateful.differences.runs import workload
 from tests.stateful.test_node_rules import app
 from wavetank import KubeConfig
 from wavetank.cli import main
-from wavetank.core.support.brief import briefly
+from wavetank.core.output.brief import briefly
 from wavetank.manifests.inventory.differences import describe_differences
 from wavetank.model.api.object_codec import decode_object
 from wavetank.model.assembled.kube import KUBE

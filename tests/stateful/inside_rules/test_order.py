@@ -9,8 +9,8 @@ from tests.docs.output import assert_documented
 from tests.stateful.apps import counterexample, deployment, node, run_test
 from tests.stateful.inside_rules.reports import section
 from wavetank import ControlPlaneConfig
-from wavetank.core.support.brief import briefly
-from wavetank.core.support.status_line import showing_test_progress
+from wavetank.core.output.brief import briefly
+from wavetank.core.output.status_line import showing_test_progress
 from wavetank.core.traces.places import DELAY_EVENTS, Injection, Interruption, Place, When
 from wavetank.engine.inside_summary import InsideCoverage, Progress
 from wavetank.search.timelines.inside_rules import LineEvent

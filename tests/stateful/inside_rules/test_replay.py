@@ -6,8 +6,8 @@ import pytest
 from hypothesis.stateful import invariant
 
 from tests.stateful.apps import counterexample
-from wavetank.core.support.brief import briefly
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
+from wavetank.core.output.brief import briefly
 from wavetank.core.traces.trace_file import dump_trace, load_trace
 from wavetank.report.terminal import format_counterexample
 from wavetank.stateful import procedure, within_seconds

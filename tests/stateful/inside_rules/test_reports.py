@@ -7,7 +7,7 @@ import pytest
 from tests.stateful.apps import cause_of, counterexample, deployment, run_test
 from tests.stateful.inside_rules.reports import section
 from wavetank import ControlPlaneConfig
-from wavetank.core.support.secret_texts import HIDDEN_IN_MESSAGES
+from wavetank.core.secrets.secret_texts import HIDDEN_IN_MESSAGES
 from wavetank.core.traces.places import Injection, Interruption, Place, When
 from wavetank.stateful import FullMachine, procedure, requests_succeed
 from wavetank.stateful.execution.call_records import CallRecord

@@ -4,7 +4,7 @@ import pytest
 
 from tests.stateful.apps import run_test
 from wavetank import ControlPlaneConfig, FullConfig, KubeConfig
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.stateful import RunbookMachine, procedure
 
 

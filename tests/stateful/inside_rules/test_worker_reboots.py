@@ -5,7 +5,7 @@ import pytest
 from tests.stateful.apps import cause_of, counterexample, run_test
 from tests.support.paths import ROOT
 from wavetank import ControlPlaneConfig
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.stateful import (
     FullMachine,
     KubeMachine,

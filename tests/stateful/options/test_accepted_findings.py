@@ -8,7 +8,7 @@ from hypothesis import settings
 
 from tests.docs.output import assert_documented
 from tests.stateful.traffic_apps import app, write
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.stateful import KubeMachine, requests_succeed
 from wavetank.stateful.passes.plain_summary import describe_plain_run
 from wavetank.stateful.passes.statistics import pop_totals

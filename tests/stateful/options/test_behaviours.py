@@ -7,7 +7,7 @@ from hypothesis.stateful import invariant, rule
 
 from tests.stateful.apps import counterexample, deployment, run_test
 from wavetank import Behaviour, read_trace, replay, save_trace
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.stateful import UnusedBehaviourWarning
 
 NODE = """

@@ -10,10 +10,10 @@ from hypothesis.database import InMemoryExampleDatabase
 from hypothesis.stateful import invariant, run_state_machine_as_test
 
 from tests.stateful.apps import brief_counterexample, counterexample, deployment, run_test
+from wavetank.core.errors import BadInput
 from wavetank.core.extensions import invariants_for
 from wavetank.core.models import model_named
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.model_checks import check_model_settings
+from wavetank.core.settings.model_checks import check_model_settings
 from wavetank.invariants.invariant import Invariant, InvariantViolation, Kind, Level
 from wavetank.invariants.invariant import is_user_declared as is_users
 from wavetank.stateful import procedure

@@ -6,7 +6,7 @@ from tests.stateful.apps import playing_only_singles
 from tests.stateful.test_container_timing import run_machine
 from tests.stateful.traffic_apps import app, write
 from wavetank import Behaviour
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.stateful import WeakPassWarning, requests_succeed
 
 pytestmark = pytest.mark.filterwarnings("error::wavetank.stateful.WeakPassWarning")

@@ -9,7 +9,7 @@ from hypothesis.stateful import invariant, rule
 
 from tests.stateful.apps import counterexample, deployment
 from wavetank import KubeConfig, load_manifest_model
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.stateful import FullMachine, KubeMachine
 from wavetank.stateful.options.setup import load_machine_setup
 

@@ -8,7 +8,7 @@ from hypothesis.stateful import rule
 
 from tests.stateful.apps import run_test
 from wavetank import Behaviour, FrozenMap
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.stateful import EtcdMachine, KubeMachine, RaftMachine, RunbookMachine
 from wavetank.stateful.options.machine_options import OPTION_NAMES, read_machine_options
 from wavetank.stateful.options.mistakes import option_names

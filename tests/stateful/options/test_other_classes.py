@@ -3,7 +3,7 @@
 import pytest
 
 from wavetank import FullConfig
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.stateful import EtcdMachine, KubeMachine, RaftMachine, RunbookMachine
 from wavetank.stateful.options.setup import load_machine_setup
 from wavetank.stateful.support.pass_warnings import causes_of

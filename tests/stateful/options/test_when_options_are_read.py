@@ -7,7 +7,7 @@ from hypothesis.stateful import RuleBasedStateMachine, rule, run_state_machine_a
 
 from tests.stateful.apps import app as app
 from tests.stateful.apps import counterexample, deployment, run_test
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.stateful import KubeMachine, RaftMachine, WeakPassWarning
 from wavetank.stateful.options import machine_options
 from wavetank.stateful.options.mistakes import option_names

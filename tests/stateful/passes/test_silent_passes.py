@@ -8,7 +8,7 @@ from tests.docs.output import assert_documented
 from tests.stateful.apps import counterexample, deployment, run_test
 from tests.stateful.test_assumptions import PROBE, web
 from wavetank import Deployment, always, sometimes
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.stateful import FullMachine, KubeMachine, RejectedRequestWarning, procedure
 from wavetank.stateful.options.cluster_source import describe_cluster_source
 from wavetank.stateful.options.definitions import definitions_of

@@ -11,7 +11,7 @@ from hypothesis.stateful import invariant, rule
 from tests.docs.output import assert_documented
 from tests.stateful.apps import BUDGET, NO_QUESTIONS_CONFTEST, deployment, node, run_test
 from tests.stateful.phases.test_fixes import PLAIN_TESTS, fix_of, recreated, release, service
-from wavetank.core.support.status_line import showing_test_progress
+from wavetank.core.output.status_line import showing_test_progress
 from wavetank.engine.cpu_limit import (
     CpuLimit,
     OutOfTime,

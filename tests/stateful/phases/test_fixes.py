@@ -17,7 +17,7 @@ from tests.stateful.apps import (
 )
 from tests.support.apart import run_pytest_in_fork
 from wavetank import Behaviour
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.engine.fixes import remedies
 from wavetank.engine.fixes.obstacles import find_obstacle
 from wavetank.engine.fixes.proposals import Target

@@ -5,7 +5,7 @@ from hypothesis.stateful import invariant
 
 from tests.docs.output import assert_documented
 from tests.stateful.apps import action_type_names, counterexample, deployment, run_test
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.engine.lineage import _describe
 from wavetank.search.lineage.proposals import Survived, propose
 from wavetank.search.lineage.search import LineageSearch

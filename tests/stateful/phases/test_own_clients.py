@@ -8,11 +8,11 @@ from hypothesis import strategies as st
 from hypothesis.stateful import Bundle, initialize, invariant, rule
 
 from wavetank import EtcdConfig, always
+from wavetank.core.errors import BadInput
 from wavetank.core.extensions import lookup_invariant
 from wavetank.core.runs import raft_schedule
 from wavetank.core.runs.run import Run
 from wavetank.core.runs.shrink import shrink
-from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.replay import replay
 from wavetank.core.traces.trace_file import dump_trace, load_trace
 from wavetank.etcd import Compare, DeleteRange, Put, Range, Txn

@@ -21,7 +21,7 @@ from tests.stateful.apps import (
     deployment,
     run_test,
 )
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.stateful import within_seconds
 from wavetank.stateful.execution.run_arguments import RunArguments
 from wavetank.stateful.execution.scripts import MachineScript

@@ -6,7 +6,7 @@ from hypothesis.database import InMemoryExampleDatabase
 from hypothesis.stateful import invariant, rule, run_state_machine_as_test
 
 from wavetank import RaftConfig, transition
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.report.hunt_summary import format_hunt_coverage, hunt_coverage_to_json
 from wavetank.search import shipped_runs
 from wavetank.search.hunts.request import HuntRequest

@@ -12,7 +12,7 @@ from hypothesis.stateful import invariant, rule, run_state_machine_as_test
 from tests.stateful.apps import deployment
 from tests.stateful.phases.test_walks import PRE_VOTE_IS_RECORDED
 from wavetank.core.defects.source_edit import apply_edits
-from wavetank.core.support.secret_texts import HIDDEN_IN_TRACES
+from wavetank.core.secrets.secret_texts import HIDDEN_IN_TRACES
 from wavetank.search.timelines.search import STAGE_SHARES, SearchStage
 from wavetank.stateful import EtcdMachine, KubeMachine, RaftMachine, procedure, runner
 from wavetank.stateful.passes.statistics import pop_totals

@@ -16,7 +16,7 @@ from tests.stateful.apps import (
     run_test,
 )
 from wavetank import Deployment, Node, Pod
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.core.traces.replay import replay
 from wavetank.core.traces.trace_file import dump_trace, load_trace
 from wavetank.model.cluster.failures import Crash

@@ -6,7 +6,7 @@ from hypothesis.stateful import invariant, run_state_machine_as_test
 
 from wavetank import RaftConfig, always
 from wavetank.core.defects.source_edit import SourceEdit, apply_edits
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.core.traces.replay import replay
 from wavetank.search import shipped_runs
 from wavetank.stateful import EtcdMachine, RaftMachine

@@ -25,11 +25,11 @@ from wavetank.checks.rules.operations import SIMULATION_TIMEOUT, TIMELINE_FINDIN
 from wavetank.checks.runner import RuleCache, check_manifests
 from wavetank.checks.upgrade.plan import Upgrade, manifest_entries, plan_release_upgrade
 from wavetank.checks.upgrade.releases import is_object_unchanged, plan_upgrades_by_release
+from wavetank.core.errors import BadInput
 from wavetank.core.extensions import invariants_for
 from wavetank.core.models import MANIFESTS_MODEL, model_named
 from wavetank.core.runs.run import Run
 from wavetank.core.runs.step_failures import hang_watchdog
-from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.trace import Trace
 from wavetank.engine.operations.plans import OperationKind
 from wavetank.invariants.checker import Checker

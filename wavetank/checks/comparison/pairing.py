@@ -9,7 +9,7 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from wavetank.core.support.differences import find_differences
+from wavetank.core.algorithms.differences import find_differences
 from wavetank.manifests.documents import Document
 from wavetank.manifests.inventory.addresses import addresses_in_setting
 from wavetank.manifests.repository import Environment, Release, Repository

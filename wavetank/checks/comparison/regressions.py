@@ -30,8 +30,8 @@ from wavetank.checks.rules.operations import (
     ROLLOUT_STUCK,
 )
 from wavetank.checks.rules.upgrades import AVAILABILITY_REGRESSION
-from wavetank.core.support.differences import find_differences
-from wavetank.core.support.platforms import quote_argument
+from wavetank.core.algorithms.differences import find_differences
+from wavetank.core.platforms import quote_argument
 from wavetank.engine.answers import Question
 from wavetank.invariants.plurals import abbreviate_names
 from wavetank.manifests import Manifests

@@ -13,7 +13,7 @@ from pathlib import Path
 
 from attrs import frozen
 
-from wavetank.core.support.errors import BadInput, did_you_mean, errors_at
+from wavetank.core.errors import BadInput, did_you_mean, errors_at
 from wavetank.manifests.confinement import git_variables
 from wavetank.manifests.repository.workspace import git_root
 

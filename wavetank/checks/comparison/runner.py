@@ -38,7 +38,7 @@ from wavetank.checks.options import CheckOptions
 from wavetank.checks.result import CheckResult
 from wavetank.checks.rules.deployers import check_changed_deployers
 from wavetank.checks.runner import RuleCache
-from wavetank.core.support.deadlines import time_limit
+from wavetank.core.interrupts.deadlines import time_limit
 from wavetank.manifests import Manifests
 from wavetank.manifests.file_tree import MANIFEST_SUFFIXES
 from wavetank.manifests.repository import Environment, Renderer, Repository

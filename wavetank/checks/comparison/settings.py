@@ -12,8 +12,8 @@ from wavetank.checks.acceptance import ACCEPT_ANNOTATION, Acceptance, annotated_
 from wavetank.checks.comparison.pairing import EnvironmentPair
 from wavetank.checks.comparison.revision import BaseRevision
 from wavetank.checks.findings import FAIL_ON_LEVELS
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.input_warnings import report_warning
+from wavetank.core.errors import BadInput
+from wavetank.core.files.input_warnings import report_warning
 from wavetank.engine.acceptance.config_file import CheckConfig, find_config, read_config
 from wavetank.manifests import Manifests
 from wavetank.manifests.confinement import Confinement

@@ -17,7 +17,7 @@ from attrs import evolve
 
 from wavetank.checks.comparison.pairing import EnvironmentPair
 from wavetank.checks.comparison.revision import BaseRevision
-from wavetank.core.support.input_files import searchable_text
+from wavetank.core.files.input_files import searchable_text
 from wavetank.invariants.statements import facts_of
 from wavetank.manifests.documents import Document
 from wavetank.manifests.file_tree import IGNORED_DIRECTORIES, MANIFEST_SUFFIXES, FileTree

@@ -46,7 +46,7 @@ from functools import cache
 from importlib import import_module
 from typing import Any
 
-from wavetank.core.support.discovery import modules_below
+from wavetank.core.modules.discovery import modules_below
 
 
 @cache

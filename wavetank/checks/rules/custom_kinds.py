@@ -15,10 +15,10 @@ from wavetank.checks.experiment import MAX_EXPERIMENT_PODS
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity, refine_trigger
 from wavetank.checks.rules.budgets import may_protect
+from wavetank.core.errors import BadInput
 from wavetank.core.extensions import loaded_extensions, lookup_invariant
 from wavetank.core.models import OPERATIONS_MODEL, model_named
 from wavetank.core.runs.run import Run
-from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.record import build_trace
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.plurals import format_count

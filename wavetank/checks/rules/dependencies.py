@@ -19,7 +19,7 @@ from wavetank.checks.experiment import ExpectedName, Experiment, fair_rounds
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.locations import object_index
-from wavetank.core.support.errors import did_you_mean
+from wavetank.core.errors import did_you_mean
 from wavetank.invariants.operations.object_intent import (
     workload_pods_are_created_and_scheduled,
     workload_pods_pass_admission,

@@ -15,7 +15,7 @@ from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.locations import object_index
 from wavetank.checks.rules.near_grants import find_rbac_near_miss
-from wavetank.core.support.errors import did_you_mean
+from wavetank.core.errors import did_you_mean
 from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.container_settings import pod_spec_path

@@ -19,8 +19,8 @@ from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import FormerId, ManifestFinding, Severity, describe_similar_objects
 from wavetank.checks.rules.dependencies import dependencies_of
 from wavetank.checks.rules.install_order import precedes_in_install
-from wavetank.core.support.errors import did_you_mean
-from wavetank.core.support.relations import shortest_cycle
+from wavetank.core.algorithms.relations import shortest_cycle
+from wavetank.core.errors import did_you_mean
 from wavetank.invariants.operations.object_intent import webhook_service_has_ready_pod
 from wavetank.manifests import Manifests
 from wavetank.manifests.helm_order import kind_rank

@@ -30,8 +30,8 @@ from wavetank.checks.upgrade.plan import (
     manifest_entries,
 )
 from wavetank.checks.upgrade.stale_environment import check_stale_environment
-from wavetank.core.support.differences import Difference, find_differences, pair_json_children
-from wavetank.core.support.passwords import number_passwords
+from wavetank.core.algorithms.differences import Difference, find_differences, pair_json_children
+from wavetank.core.secrets.passwords import number_passwords
 from wavetank.invariants.statements import (
     FailureReason,
     facts_of,

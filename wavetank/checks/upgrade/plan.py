@@ -16,7 +16,7 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from wavetank.core.support.errors import BadInput, require_known
+from wavetank.core.errors import BadInput, require_known
 from wavetank.invariants.plurals import format_count
 from wavetank.manifests import Manifests
 from wavetank.manifests.adapters.translation import with_adapted_objects

@@ -28,10 +28,10 @@ from wavetank.checks.upgrade.plan import (
     step_before_recreate,
 )
 from wavetank.checks.upgrade.releases import with_simulated_objects_only
+from wavetank.core.errors import BadInput
 from wavetank.core.extensions import lookup_invariant
 from wavetank.core.models import OPERATIONS_MODEL, model_named
 from wavetank.core.runs.run import Run, initial_state
-from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.record import build_trace
 from wavetank.engine.acceptance.finding_ids import FindingType
 from wavetank.engine.operations.runs import settle_and_warm_up

@@ -27,7 +27,7 @@ from wavetank.checks.whatif.result import (
 )
 from wavetank.checks.whatif.simulation import SimulatedCluster
 from wavetank.checks.whatif.trace_recording import record_trace
-from wavetank.core.support.bisection import first_where
+from wavetank.core.algorithms.bisection import first_where
 from wavetank.invariants.plurals import abbreviate_names, format_count
 from wavetank.manifests.inventory.assumptions import ASSUME_BARE_PODS_RESCHEDULED
 from wavetank.manifests.inventory.devices import list_missing_dra_inputs

@@ -22,8 +22,8 @@ from wavetank.checks.whatif.planner import (
     PlannedCluster,
 )
 from wavetank.checks.whatif.result import WhatIfResult
+from wavetank.core.errors import BadInput
 from wavetank.core.models import custom_scheduler_plugins
-from wavetank.core.support.errors import BadInput
 from wavetank.invariants.plurals import format_count, join_first
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.admission import AdmissionPolicy

@@ -17,7 +17,7 @@ from wavetank.checks.whatif.feasibility import (
 from wavetank.checks.whatif.planner import PlannedCluster
 from wavetank.checks.whatif.problems import find_newly_pending_pods, has_succeeded
 from wavetank.checks.whatif.result import ScheduleStep
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.invariants.plurals import abbreviate_names, format_count
 from wavetank.manifests.inventory.pod_index import Owner
 from wavetank.model.grouping import group_pairs

@@ -12,7 +12,7 @@ from attrs import frozen
 from wavetank.checks.whatif import drains, node_loss, scaling
 from wavetank.checks.whatif.evaluation import WhatIfEvaluation
 from wavetank.checks.whatif.planner import PlannedCluster
-from wavetank.core.support.errors import (
+from wavetank.core.errors import (
     BadInput,
     did_you_mean,
     errors_at,

@@ -22,7 +22,7 @@ from typing import NamedTuple
 
 from wavetank.core.conditions.goals import ProbeSite
 from wavetank.core.conditions.instrument import PROBE_LAMBDA_MARKER, instrument
-from wavetank.core.support.temporary_files import replace_atomically
+from wavetank.core.files.temporary_files import replace_atomically
 from wavetank.model.grouping import group_by
 
 _HASH_SIZE = sha256().digest_size

@@ -11,8 +11,8 @@ from typing import Any
 
 from attrs import evolve
 
+from wavetank.core.errors import BadInput
 from wavetank.core.extensions.validation import check_signature
-from wavetank.core.support.errors import BadInput
 from wavetank.model.program import NoProgram
 from wavetank.model.scheduler.plugin import EFFECTFUL_EXTENSION_POINTS, Plugin, Wait
 from wavetank.model.scheduler.profile import DEFAULT_PROFILE

@@ -21,21 +21,21 @@ from typing import Any
 
 import attrs
 
-from wavetank.core.extensions.rule_contract import ContractViolation, check_rule_contract
-from wavetank.core.models import built_in_faults, huntable_model_names, model_named
-from wavetank.core.runs.step_failures import (
-    StepHangs,
-    describe_error,
-    hang_watchdog,
-    running_step,
-)
-from wavetank.core.support.added_invariants import added_files
-from wavetank.core.support.errors import (
+from wavetank.core.errors import (
     BadInput,
     did_you_mean,
     errors_at,
     require_known,
     truncate_name,
+)
+from wavetank.core.extensions.rule_contract import ContractViolation, check_rule_contract
+from wavetank.core.models import built_in_faults, huntable_model_names, model_named
+from wavetank.core.modules.added_invariants import added_files
+from wavetank.core.runs.step_failures import (
+    StepHangs,
+    describe_error,
+    hang_watchdog,
+    running_step,
 )
 from wavetank.invariants.ghosts import Ghost
 from wavetank.invariants.invariant import Invariant, Kind, declared_invariants

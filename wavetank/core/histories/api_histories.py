@@ -12,9 +12,9 @@ from itertools import count
 from typing import Any
 
 from wavetank.core.defects.bank import put_back
+from wavetank.core.errors import BadInput, errors_at
 from wavetank.core.histories.jepsen import History
 from wavetank.core.models import model_named
-from wavetank.core.support.errors import BadInput, errors_at
 from wavetank.core.traces.replay import defect_of
 from wavetank.core.traces.trace import Trace
 from wavetank.invariants.histories.offline import Operation, Specification

@@ -17,10 +17,10 @@ from typing import Any, NamedTuple
 
 from attrs import frozen
 
+from wavetank.core.errors import BadInput, truncate_name
+from wavetank.core.files import input_files
+from wavetank.core.files.format_versions import IMPLICIT_FORMAT_VERSION, check_format_version
 from wavetank.core.histories.edn import EdnError, format_edn, parse_edn, parse_edn_events
-from wavetank.core.support import input_files
-from wavetank.core.support.errors import BadInput, truncate_name
-from wavetank.core.support.format_versions import IMPLICIT_FORMAT_VERSION, check_format_version
 from wavetank.invariants.histories.offline import Operation, Specification
 from wavetank.invariants.histories.specifications import REGISTER_SPEC, STORE_SPEC, TEXT_SPEC
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from importlib import import_module
 from typing import TYPE_CHECKING
 
-from wavetank.core.support.errors import BadInput, did_you_mean, short_repr, truncate_name
+from wavetank.core.errors import BadInput, did_you_mean, short_repr, truncate_name
 from wavetank.invariants.proofs import BUILT_IN_PROOFS
 
 if TYPE_CHECKING:

@@ -10,9 +10,9 @@ from typing import Any, Literal
 import z3
 from attrs import frozen
 
+from wavetank.core.errors import BadInput
 from wavetank.core.proofs.catalogue import DEFAULT_TIMEOUT, proof_named
 from wavetank.core.proofs.counterexample import describe_counterexample, sort_size_at_most
-from wavetank.core.support.errors import BadInput
 from wavetank.invariants.proofs.language.interpreter import Execution, NotAStep
 from wavetank.invariants.proofs.language.obligations import Obligation, proof_obligations
 from wavetank.invariants.proofs.language.system import Proof

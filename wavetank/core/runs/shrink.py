@@ -21,6 +21,7 @@ from typing import Any, Generic
 
 import attrs
 
+from wavetank.core.algorithms.chunks import halvings, without_chunks
 from wavetank.core.runs.fair_loops import is_fault
 from wavetank.core.runs.normal_form import (
     canonicalize_names,
@@ -33,7 +34,6 @@ from wavetank.core.runs.normal_form import (
 )
 from wavetank.core.runs.run import Run, initial_state, state_after
 from wavetank.core.runs.shrink_attempts import ShrinkAttempts, ShrinkTimeout
-from wavetank.core.support.chunks import halvings, without_chunks
 from wavetank.model.interface import Action, Model, Schedule, W
 from wavetank.model.values import frozen
 

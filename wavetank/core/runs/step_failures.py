@@ -13,9 +13,9 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import NoReturn
 
-from wavetank.core.support import deadlines
-from wavetank.core.support.deadlines import ThreadUsage
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
+from wavetank.core.interrupts import deadlines
+from wavetank.core.interrupts.deadlines import ThreadUsage
 from wavetank.invariants.evaluation import Finding
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.invariants.statements import Symptom, attach_symptom

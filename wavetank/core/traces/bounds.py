@@ -9,7 +9,7 @@ from typing import Any
 
 import attrs
 
-from wavetank.core.support.errors import BadInput, did_you_mean, short_repr
+from wavetank.core.errors import BadInput, did_you_mean, short_repr
 from wavetank.model.faults import fault_label
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Model

@@ -13,7 +13,7 @@ from inspect import getattr_static, isclass, isfunction, isroutine, unwrap
 from types import FrameType
 from typing import Any, NamedTuple
 
-from wavetank.core.support.imported_files import is_users_code
+from wavetank.core.modules.imported_files import is_users_code
 from wavetank.core.traces.source_tree import SourceTree, source_tree_of
 
 

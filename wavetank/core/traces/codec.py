@@ -19,7 +19,7 @@ from typing import Any
 
 import attrs
 
-from wavetank.core.support.errors import BadInput, did_you_mean, short_repr
+from wavetank.core.errors import BadInput, did_you_mean, short_repr
 from wavetank.model.api.codec import Undecodable, with_explicit_defaults
 from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.api.kind_table import KIND_TABLE

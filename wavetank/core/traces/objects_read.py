@@ -12,7 +12,7 @@ from traceback import walk_tb
 from types import CodeType, FrameType, TracebackType
 from typing import Any, NamedTuple
 
-from wavetank.core.support.imported_files import is_users_code
+from wavetank.core.modules.imported_files import is_users_code
 from wavetank.core.traces.check_inputs import CheckInputs
 from wavetank.core.traces.source_tree import source_tree_of
 from wavetank.invariants.deadlines.repairs import control_plane_of

@@ -11,8 +11,8 @@ from attrs import evolve
 from wavetank.core.defects.bank import is_user_defect
 from wavetank.core.defects.defect import Defect
 from wavetank.core.extensions import Extension, extensions_needed_by, loaded_extensions
+from wavetank.core.platforms import with_slashes
 from wavetank.core.runs.run import Run, state_digests
-from wavetank.core.support.platforms import with_slashes
 from wavetank.core.traces.objects_read import Reads, code_name, recording_reads
 from wavetank.core.traces.secret_copies import register_passwords_of
 from wavetank.core.traces.trace import Trace

@@ -14,6 +14,7 @@ import attrs
 
 from wavetank.core.defects.bank import defect_named, put_back
 from wavetank.core.defects.defect import Anomaly, Defect
+from wavetank.core.errors import BadInput
 from wavetank.core.extensions import (
     has_invariant,
     invariants_for,
@@ -22,6 +23,7 @@ from wavetank.core.extensions import (
     lookup_invariant,
 )
 from wavetank.core.models import has_user_extensions, model_named, registered_extensions
+from wavetank.core.platforms import quote_argument
 from wavetank.core.proofs.refinement import refinement_invariant, refinement_names
 from wavetank.core.runs.fair_loops import check_loop_or_recovery
 from wavetank.core.runs.recovery import RecoveryResult
@@ -43,8 +45,6 @@ from wavetank.core.runs.step_failures import (
     record_progress,
     running_step,
 )
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.platforms import quote_argument
 from wavetank.core.traces.controllers import only_needed_controllers
 from wavetank.core.traces.disturbances import why_nothing_is_tested
 from wavetank.core.traces.drift import (

@@ -6,8 +6,8 @@ import os
 from collections.abc import Sequence
 from pathlib import Path
 
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.own_files import delete_if_unedited
+from wavetank.core.errors import BadInput
+from wavetank.core.files.own_files import delete_if_unedited
 from wavetank.core.traces.trace import Trace
 from wavetank.core.traces.trace_file import save_trace
 from wavetank.model.values import frozen

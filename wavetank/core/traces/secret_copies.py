@@ -15,13 +15,13 @@ from typing import Any
 from attrs import define, evolve, field
 
 from wavetank.core.defects.bank import defect_named, put_back
+from wavetank.core.errors import BadInput
 from wavetank.core.extensions import invariants_named
 from wavetank.core.models import model_named
 from wavetank.core.runs.run import Run, sampled_digests
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.passwords import map_embedded_json, map_passwords
-from wavetank.core.support.secret_annotations import REDACTED
-from wavetank.core.support.secret_texts import (
+from wavetank.core.secrets.passwords import map_embedded_json, map_passwords
+from wavetank.core.secrets.secret_annotations import REDACTED
+from wavetank.core.secrets.secret_texts import (
     HIDDEN_IN_MESSAGES,
     HIDDEN_IN_TRACES,
     hide_in_message,

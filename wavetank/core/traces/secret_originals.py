@@ -8,8 +8,8 @@ from typing import Any
 from attrs import evolve, fields
 
 from wavetank.core.runs.run import Run
-from wavetank.core.support.secret_annotations import REDACTED
-from wavetank.core.support.secret_texts import may_stand_for, original_among
+from wavetank.core.secrets.secret_annotations import REDACTED
+from wavetank.core.secrets.secret_texts import may_stand_for, original_among
 from wavetank.core.traces.action_summaries import has_summary, summary_in
 from wavetank.core.traces.codec import to_json_data
 from wavetank.core.traces.trace import Trace

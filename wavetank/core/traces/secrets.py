@@ -16,7 +16,7 @@ from urllib.parse import unquote
 
 import attrs
 
-from wavetank.core.support.secret_annotations import (
+from wavetank.core.secrets.secret_annotations import (
     FREE_TEXT_FIELDS,
     MIN_SEARCHED_LENGTH,
     REDACTED,

@@ -5,8 +5,8 @@ from __future__ import annotations
 import re
 from base64 import b64decode, b64encode, urlsafe_b64encode
 
-from wavetank.core.support.secret_annotations import REDACTED
-from wavetank.core.support.secret_path import SECRET_PATH_MARK
+from wavetank.core.secrets.secret_annotations import REDACTED
+from wavetank.core.servers.secret_path import SECRET_PATH_MARK
 
 TOKEN_PREFIX = urlsafe_b64encode(b'{"alg":"RS256","kid":"wavetank"}').decode().rstrip("=") + "."
 """The JWT header with which every token starts."""

@@ -8,8 +8,8 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.core.support.brief import briefly, detail, with_brief
-from wavetank.core.support.errors import BadInput, errors_at
+from wavetank.core.errors import BadInput, errors_at
+from wavetank.core.output.brief import briefly, detail, with_brief
 from wavetank.core.variants.control_plane_flags import (
     flags_with_dumped_grace_period,
     with_dumped_timeouts,

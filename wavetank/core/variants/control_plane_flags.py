@@ -9,8 +9,8 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.input_warnings import report_warning
+from wavetank.core.errors import BadInput
+from wavetank.core.files.input_warnings import report_warning
 from wavetank.model.api.durations import SECOND, parse_duration
 from wavetank.model.api.pod import Container
 from wavetank.model.client.flags import FLAG_DEFAULTS, GRACE_PERIOD_FLAG

@@ -12,10 +12,10 @@ from typing import Any
 import yaml
 from attrs import evolve, field, frozen
 
-from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
-from wavetank.core.support.format_versions import IMPLICIT_FORMAT_VERSION, check_format_version
-from wavetank.core.support.input_files import decode_text
-from wavetank.core.support.namespaces import check_namespace
+from wavetank.core.errors import BadInput, did_you_mean, truncate_name
+from wavetank.core.files.format_versions import IMPLICIT_FORMAT_VERSION, check_format_version
+from wavetank.core.files.input_files import decode_text
+from wavetank.core.settings.namespaces import check_namespace
 from wavetank.engine.acceptance.entries import Acceptance
 from wavetank.engine.acceptance.finding_ids import FAIL_ON_LEVELS
 from wavetank.manifests.confinement import Confinement, OutsideRepository, git_root

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping
 from textwrap import wrap
 from typing import NamedTuple
 
-from wavetank.core.support.secret_texts import hide_in_message
+from wavetank.core.secrets.secret_texts import hide_in_message
 from wavetank.invariants.plurals import join_first
 from wavetank.manifests import Manifests
 from wavetank.manifests.fixes.workload_edits import holds_data, holds_state

@@ -8,7 +8,7 @@ from typing import Any
 
 from attrs import evolve, field, frozen
 
-from wavetank.core.support.namespaces import current_namespace
+from wavetank.core.settings.namespaces import current_namespace
 from wavetank.manifests import Manifests
 from wavetank.manifests.fixes.edits import Edit
 from wavetank.manifests.inventory.container_settings import (

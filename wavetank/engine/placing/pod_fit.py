@@ -7,7 +7,7 @@ from functools import lru_cache
 
 from attrs import evolve
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.invariants.feasibility.deadline import OutOfTime, WorkLimit
 from wavetank.invariants.feasibility.deciders.exact import fits_according_to_z3
 from wavetank.invariants.feasibility.grouping import build_problem

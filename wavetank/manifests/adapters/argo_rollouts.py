@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from wavetank.core.support.errors import did_you_mean
+from wavetank.core.errors import did_you_mean
 from wavetank.manifests.adapters import (
     SURGE_PODS_ANNOTATION,
     AdapterOutput,

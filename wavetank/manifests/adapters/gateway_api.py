@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from wavetank.core.support.errors import did_you_mean
+from wavetank.core.errors import did_you_mean
 from wavetank.manifests.adapters import AdapterOutput, Inputs, adapter
 from wavetank.manifests.adapters.gateway_listeners import (
     GATEWAY,

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
 
-from wavetank.core.support.errors import did_you_mean
+from wavetank.core.errors import did_you_mean
 from wavetank.manifests.adapters import Inputs
 from wavetank.manifests.resource import Problem, Resource
 from wavetank.model.api.codec import Undecodable, decode

@@ -7,8 +7,8 @@ from typing import Any
 
 from attrs import evolve
 
+from wavetank.core.errors import BadInput
 from wavetank.core.extensions.validation import error_location
-from wavetank.core.support.errors import BadInput
 from wavetank.manifests.adapters import Adapter, Inputs, Replace, adapter_for
 from wavetank.manifests.documents import copy_line_numbers
 from wavetank.manifests.inventory.workloads import SCALABLE_KINDS

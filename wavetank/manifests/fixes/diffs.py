@@ -12,9 +12,9 @@ from collections.abc import Collection, Iterator, Sequence
 from itertools import takewhile
 from typing import Any, NamedTuple
 
-from wavetank.core.support.passwords import CREDENTIAL_KEY, map_passwords, replace_passwords
-from wavetank.core.support.safe_text import escape_commands, escape_output
-from wavetank.core.support.secret_annotations import REDACTED
+from wavetank.core.output.safe_text import escape_commands, escape_output
+from wavetank.core.secrets.passwords import CREDENTIAL_KEY, map_passwords, replace_passwords
+from wavetank.core.secrets.secret_annotations import REDACTED
 from wavetank.manifests.documents import Document
 from wavetank.manifests.fixes.alignment import changed_ranges
 from wavetank.manifests.located_yaml import LocatedValue

@@ -7,7 +7,7 @@ import re
 from contextlib import suppress
 from pathlib import Path
 
-from wavetank.core.support.platforms import relative_path
+from wavetank.core.platforms import relative_path
 from wavetank.manifests.confinement import git_root
 
 HEADER_BYTES = 2_000

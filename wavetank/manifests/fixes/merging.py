@@ -13,8 +13,8 @@ from typing import Any, TypedDict
 
 from attrs import evolve
 
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.namespaces import (
+from wavetank.core.errors import BadInput
+from wavetank.core.settings.namespaces import (
     current_namespace,
     is_namespace_given,
     use_default_namespace,

@@ -21,11 +21,11 @@ from typing import Any, NamedTuple
 import yaml
 from attrs import evolve, field, frozen
 
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.log_commands import escape_log_commands
-from wavetank.core.support.passwords import map_passwords
-from wavetank.core.support.safe_text import escape_output
-from wavetank.core.support.secret_annotations import REDACTED
+from wavetank.core.errors import BadInput
+from wavetank.core.output.log_commands import escape_log_commands
+from wavetank.core.output.safe_text import escape_output
+from wavetank.core.secrets.passwords import map_passwords
+from wavetank.core.secrets.secret_annotations import REDACTED
 from wavetank.core.traces.trace import DIFF_HEADING
 from wavetank.manifests import Manifests
 from wavetank.manifests.documents import Document, copy_line_numbers, split_documents

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from itertools import takewhile
 from pathlib import Path
 
-from wavetank.core.support.platforms import relative_path
+from wavetank.core.platforms import relative_path
 from wavetank.manifests.fixes import chart_values, kustomizations
 from wavetank.manifests.fixes.edits import split_path, value_at_path
 from wavetank.manifests.fixes.sources import Sources

@@ -7,8 +7,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.platforms import quote_path, relative_path
+from wavetank.core.errors import BadInput
+from wavetank.core.platforms import quote_path, relative_path
 from wavetank.manifests.confinement import Confinement, git_root
 from wavetank.manifests.file_tree import FileTree
 from wavetank.manifests.fixes.other_values import broken_values_files, changes_defaults

@@ -11,7 +11,7 @@ from typing import Any
 import yaml
 from attrs import evolve, field, frozen
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.manifests.confinement import Confinement
 from wavetank.manifests.documents import Document
 from wavetank.manifests.file_tree import FileTree

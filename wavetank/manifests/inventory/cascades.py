@@ -10,8 +10,8 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.core.support.errors import BadInput, did_you_mean
-from wavetank.core.support.input_warnings import report_warning
+from wavetank.core.errors import BadInput, did_you_mean
+from wavetank.core.files.input_warnings import report_warning
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.workloads import (
     Workload,

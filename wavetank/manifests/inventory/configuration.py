@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 
 from attrs import field
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.invariants.plurals import format_count
 from wavetank.manifests import Manifests
 from wavetank.manifests.gated_fields import enabled_controller_gates

@@ -7,7 +7,7 @@ from typing import Any, TypeAlias
 
 from attrs import evolve
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.manifests.inventory.nodes import PODS_PER_NODE
 from wavetank.manifests.inventory.pod_index import Owner
 from wavetank.model.api.meta import condition, controller_of, key_of

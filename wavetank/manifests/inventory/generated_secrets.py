@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterator
 from contextlib import suppress
 from typing import NamedTuple
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.workloads import all_pod_sources
 from wavetank.manifests.resource import Resource

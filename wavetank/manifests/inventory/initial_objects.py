@@ -11,8 +11,8 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.secret_annotations import REDACTED, is_public_annotation
+from wavetank.core.errors import BadInput
+from wavetank.core.secrets.secret_annotations import REDACTED, is_public_annotation
 from wavetank.invariants.statements import attach_facts
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.placeholders import RequiredEntries, required_entries_of

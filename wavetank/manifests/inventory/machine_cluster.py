@@ -7,8 +7,8 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.input_warnings import report_warning
+from wavetank.core.errors import BadInput
+from wavetank.core.files.input_warnings import report_warning
 from wavetank.manifests import Manifests
 from wavetank.manifests.dump import is_ignorable_in_dump
 from wavetank.manifests.inventory.configuration import (

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import count, islice
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.manifests.inventory.admission import AdmissionReview
 from wavetank.manifests.inventory.assumptions import has_stricter_replacement, is_more_demanding
 from wavetank.manifests.inventory.pod_index import Owner, PodIndex

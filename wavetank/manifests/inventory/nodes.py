@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 
 from attrs import evolve
 
-from wavetank.core.support.brief import with_brief
+from wavetank.core.output.brief import with_brief
 from wavetank.invariants.feasibility import ZONE_LABEL
 from wavetank.invariants.feasibility.problem import (
     HOSTNAME_LABEL,

@@ -12,7 +12,7 @@ from typing import Any, TypeVar
 
 from attrs import evolve
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.invariants.plurals import format_count, join_first
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.attachments import claim_names

@@ -22,7 +22,7 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.invariants.plurals import format_count
 from wavetank.manifests import Manifests
 from wavetank.manifests.documents import Document

@@ -12,7 +12,7 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.core.support.errors import BadInput, did_you_mean
+from wavetank.core.errors import BadInput, did_you_mean
 from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.invariants.operations.rollouts_and_drains import PER_POD_LABELS
 from wavetank.manifests import Manifests

@@ -16,8 +16,8 @@ from typing import Any
 
 from attrs import define, evolve, field
 
-from wavetank.core.support.errors import did_you_mean, short_repr
-from wavetank.core.support.platforms import relative_path
+from wavetank.core.errors import did_you_mean, short_repr
+from wavetank.core.platforms import relative_path
 from wavetank.manifests.documents import Document
 from wavetank.manifests.located_yaml import ReaderWarning, parse_documents
 from wavetank.manifests.repository.application_templates import (

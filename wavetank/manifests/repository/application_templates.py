@@ -14,7 +14,7 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.core.support.errors import did_you_mean, truncate_name
+from wavetank.core.errors import did_you_mean, truncate_name
 from wavetank.manifests.data_paths import walk_values
 from wavetank.manifests.repository.argo_cd import format_parameter_value
 from wavetank.manifests.repository.helm import to_yaml_bytes

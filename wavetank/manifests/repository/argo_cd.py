@@ -17,8 +17,8 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.core.support.errors import BadInput, did_you_mean, short_repr
-from wavetank.core.support.platforms import relative_path
+from wavetank.core.errors import BadInput, did_you_mean, short_repr
+from wavetank.core.platforms import relative_path
 from wavetank.manifests.documents import Document, digest_of
 from wavetank.manifests.file_tree import MANIFEST_SUFFIXES
 from wavetank.manifests.located_yaml import ReaderWarning, SourceLocation

@@ -12,7 +12,7 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.core.support.errors import did_you_mean, short_repr
+from wavetank.core.errors import did_you_mean, short_repr
 from wavetank.manifests.documents import Document
 from wavetank.manifests.located_yaml import LocatedValue, ReaderWarning
 from wavetank.manifests.repository.deployer_metadata import find_metadata_problems

@@ -12,7 +12,7 @@ import zlib
 from collections.abc import Collection, Iterator
 from contextlib import suppress
 
-from wavetank.core.support.input_files import MAX_FILE_BYTES
+from wavetank.core.files.input_files import MAX_FILE_BYTES
 from wavetank.manifests.target_cluster import TargetCluster
 from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.next_release import NEW_KINDS, NEXT_RELEASE

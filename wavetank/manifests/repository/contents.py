@@ -9,9 +9,9 @@ from functools import cached_property
 
 from attrs import evolve, field, frozen
 
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.namespaces import current_namespace
-from wavetank.core.support.platforms import with_slashes
+from wavetank.core.errors import BadInput
+from wavetank.core.platforms import with_slashes
+from wavetank.core.settings.namespaces import current_namespace
 from wavetank.manifests.approximations import generated_secret_names
 from wavetank.manifests.documents import SOPS_ENCRYPTED_PREFIX, Document, digest_of, string_or_empty
 from wavetank.manifests.dump_gaps import MASK, read_with_gaps

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import re
 
-from wavetank.core.support.platforms import with_slashes
+from wavetank.core.platforms import with_slashes
 
 _NAME = r"(dev|devel|development|local|minikube)"
 _DEVELOPMENT_PATH = re.compile(

@@ -11,9 +11,9 @@ from pathlib import Path
 
 from attrs import evolve, frozen
 
-from wavetank.core.support.bundled_files import resolve_bundled
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.platforms import with_slashes
+from wavetank.core.errors import BadInput
+from wavetank.core.files.bundled_files import resolve_bundled
+from wavetank.core.platforms import with_slashes
 from wavetank.manifests.confinement import Confinement
 from wavetank.manifests.documents import Document
 from wavetank.manifests.file_tree import FileTree

@@ -12,8 +12,8 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator
 
-from wavetank.core.support.passwords import decode_base64
-from wavetank.core.support.secret_texts import BASE64, spellings_of
+from wavetank.core.secrets.passwords import decode_base64
+from wavetank.core.secrets.secret_texts import BASE64, spellings_of
 from wavetank.manifests.repository.input_texts import InputTexts
 
 HIDDEN = "***"

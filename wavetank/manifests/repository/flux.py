@@ -9,7 +9,7 @@ from contextlib import suppress
 from hashlib import sha256
 from typing import Any
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.manifests.documents import Document, digest_of
 from wavetank.manifests.lenient_parsing import split_yaml_documents
 from wavetank.manifests.located_yaml import parse_documents

@@ -22,7 +22,7 @@ from operator import attrgetter
 
 from attrs import evolve, frozen
 
-from wavetank.core.support.relations import shortest_cycle
+from wavetank.core.algorithms.relations import shortest_cycle
 from wavetank.manifests.approximations import generated_secret_names
 from wavetank.manifests.documents import Document
 from wavetank.manifests.inventory.similar_names import is_typo

@@ -8,7 +8,7 @@ from typing import Any
 
 from attrs import define, field
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.manifests.data_paths import format_path, walk_values
 from wavetank.manifests.documents import Document
 from wavetank.manifests.repository.contents import RENDER_FIX_HINT

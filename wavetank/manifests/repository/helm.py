@@ -15,7 +15,7 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.core.support.namespaces import current_namespace, is_namespace_given
+from wavetank.core.settings.namespaces import current_namespace, is_namespace_given
 from wavetank.manifests.documents import Document, digest_of
 from wavetank.manifests.file_tree import FileTree
 from wavetank.manifests.located_yaml import LocatedValue, ReaderWarning, SourceLocation

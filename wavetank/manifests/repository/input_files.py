@@ -10,8 +10,8 @@ from contextlib import suppress
 
 from attrs import evolve
 
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.platforms import relative_path, with_slashes
+from wavetank.core.errors import BadInput
+from wavetank.core.platforms import relative_path, with_slashes
 from wavetank.invariants.plurals import format_count
 from wavetank.manifests.confinement import LINK_LEAVES_REPOSITORY, OutsideRepository
 from wavetank.manifests.file_tree import MANIFEST_SUFFIXES

@@ -9,8 +9,8 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Any
 
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.passwords import CREDENTIAL_NAME, decode_base64, passwords_in
+from wavetank.core.errors import BadInput
+from wavetank.core.secrets.passwords import CREDENTIAL_NAME, decode_base64, passwords_in
 from wavetank.manifests.located_yaml import parse_documents
 
 MAX_SUBCHART_DEPTH = 10

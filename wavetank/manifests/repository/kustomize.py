@@ -17,7 +17,7 @@ from typing import Any
 import yaml
 from attrs import evolve
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.manifests.confinement import is_ignored
 from wavetank.manifests.data_paths import walk_values
 from wavetank.manifests.documents import Document, digest_of, split_documents

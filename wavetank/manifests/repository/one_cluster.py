@@ -8,8 +8,8 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from pathlib import Path
 
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.input_warnings import report_warning
+from wavetank.core.errors import BadInput
+from wavetank.core.files.input_warnings import report_warning
 from wavetank.manifests.documents import Document
 from wavetank.manifests.read import ErrorFilter, Manifests, read_manifests
 from wavetank.manifests.repository.contents import DEPLOYER_API_PATTERN, KUSTOMIZATION_FILE_NAMES

@@ -7,7 +7,7 @@ from collections import Counter
 
 from attrs import evolve
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.invariants.statements import attach_facts
 from wavetank.manifests.documents import Document
 from wavetank.manifests.kind_lookup import GROUPS_WITHOUT_DOT, is_misspelt_kind

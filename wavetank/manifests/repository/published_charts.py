@@ -8,7 +8,7 @@ from __future__ import annotations
 import os
 from contextlib import suppress
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.manifests.confinement import git_root
 from wavetank.manifests.documents import Document
 from wavetank.manifests.repository.chart_versions import satisfies, version_key

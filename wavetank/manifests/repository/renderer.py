@@ -16,8 +16,8 @@ from typing import Any, TypeVar
 
 from attrs import evolve, field, frozen
 
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.namespaces import use_default_namespace
+from wavetank.core.errors import BadInput
+from wavetank.core.settings.namespaces import use_default_namespace
 from wavetank.manifests.confinement import git_variables
 from wavetank.manifests.documents import Document, digest_of
 from wavetank.manifests.gated_fields import override_feature_gates

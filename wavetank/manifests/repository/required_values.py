@@ -16,7 +16,7 @@ from typing import Any
 
 import yaml
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.manifests.documents import Document
 from wavetank.manifests.placeholder_values import placeholder_value
 from wavetank.manifests.repository.one_cluster import render_folders

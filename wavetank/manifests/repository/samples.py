@@ -7,7 +7,7 @@ from collections.abc import Sequence
 
 from attrs import evolve
 
-from wavetank.core.support.platforms import relative_path
+from wavetank.core.platforms import relative_path
 from wavetank.manifests.repository.contents import WORKLOAD_KINDS
 from wavetank.manifests.repository.grouping import RootRelease
 

@@ -8,7 +8,7 @@ from fnmatch import fnmatchcase
 
 from attrs import frozen
 
-from wavetank.core.support.platforms import relative_path
+from wavetank.core.platforms import relative_path
 from wavetank.manifests.repository.workspace import ReleaseDraft
 
 IGNORE_FILE_NAME = ".sourceignore"

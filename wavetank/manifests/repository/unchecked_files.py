@@ -7,8 +7,8 @@ from collections.abc import Sequence
 from functools import cached_property
 from pathlib import Path
 
-from wavetank.core.support.input_files import searchable_text
-from wavetank.core.support.platforms import relative_path
+from wavetank.core.files.input_files import searchable_text
+from wavetank.core.platforms import relative_path
 from wavetank.manifests.approximations import generated_secret_names
 from wavetank.manifests.confinement import Confinement, git_root
 from wavetank.manifests.documents import Document

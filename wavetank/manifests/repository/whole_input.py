@@ -7,10 +7,10 @@ from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
 
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.input_files import MAX_FILE_BYTES
-from wavetank.core.support.input_warnings import report_warning
-from wavetank.core.support.platforms import quote_path
+from wavetank.core.errors import BadInput
+from wavetank.core.files.input_files import MAX_FILE_BYTES
+from wavetank.core.files.input_warnings import report_warning
+from wavetank.core.platforms import quote_path
 from wavetank.manifests.file_tree import MANIFEST_SUFFIXES, FileTree
 from wavetank.manifests.located_yaml import parse_documents, read_text
 from wavetank.manifests.read import skip_reason

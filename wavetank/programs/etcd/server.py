@@ -15,7 +15,7 @@ from typing import Literal
 
 from attrs import frozen
 
-from wavetank.core.support.errors import BadInput, truncate_name
+from wavetank.core.errors import BadInput, truncate_name
 from wavetank.programs.processes.launcher import Process, free_ports, is_listening, run_program
 
 START_TIMEOUT = 20.0

@@ -15,7 +15,7 @@ from typing import Any
 from attrs import evolve, frozen
 
 from wavetank.core.defects.bank import put_back
-from wavetank.core.support.errors import errors_at
+from wavetank.core.errors import errors_at
 from wavetank.core.traces.controllers import only_needed_controllers
 from wavetank.core.traces.shrinking import is_cut_short, shrink_model_trace
 from wavetank.core.traces.trace import Trace

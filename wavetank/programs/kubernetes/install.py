@@ -9,8 +9,8 @@ import shutil
 from contextlib import suppress
 from pathlib import Path
 
-from wavetank.core.support.errors import BadInput, errors_at, short_repr
-from wavetank.core.support.watchdog import guarded_temp_folder
+from wavetank.core.errors import BadInput, errors_at, short_repr
+from wavetank.core.processes.watchdog import guarded_temp_folder
 from wavetank.programs.kubernetes.releases import OLDEST_MINOR, KubernetesRelease, find_release
 from wavetank.programs.processes.launcher import Process, run_program
 

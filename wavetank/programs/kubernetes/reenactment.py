@@ -13,7 +13,7 @@ from typing import Any
 
 from attrs import asdict, evolve, frozen
 
-from wavetank.core.support.relations import reachable
+from wavetank.core.algorithms.relations import reachable
 from wavetank.core.traces.disturbances import is_disturbance
 from wavetank.core.traces.replay import ReplayStep
 from wavetank.invariants.kube.oracle.convergence import SECONDS_PER_ROUND

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from attrs import frozen
 
-from wavetank.core.support.errors import BadInput, short_repr
+from wavetank.core.errors import BadInput, short_repr
 from wavetank.programs.processes.launcher import run_program
 
 CONTROLLER_MANAGER, SCHEDULER = "kube-controller-manager", "kube-scheduler"

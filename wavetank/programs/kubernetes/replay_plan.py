@@ -8,11 +8,11 @@ from attrs import frozen
 
 from wavetank.core.defects.bank import put_back
 from wavetank.core.defects.defect import Anomaly, Defect
+from wavetank.core.errors import BadInput, did_you_mean
 from wavetank.core.extensions import invariants_for, lookup_invariant
 from wavetank.core.models import model_named
 from wavetank.core.runs.recovery import RecoveryResult
 from wavetank.core.runs.run import Run
-from wavetank.core.support.errors import BadInput, did_you_mean
 from wavetank.core.traces.drift import SkippedStep
 from wavetank.core.traces.machines import placeholder_invariant
 from wavetank.core.traces.replay import ReplayStep, defect_of, machine_of, replay_steps

@@ -14,9 +14,9 @@ from contextlib import ExitStack, contextmanager
 from time import monotonic
 from typing import Any, Self
 
+from wavetank.core.processes.watchdog import guarded_temp_folder
 from wavetank.core.runs.fair_schedule import FairSchedule, StepOrder
 from wavetank.core.runs.run import Run
-from wavetank.core.support.watchdog import guarded_temp_folder
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.evaluation import Finding
 from wavetank.model.client.observed import Answered

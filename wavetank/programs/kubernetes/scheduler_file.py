@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import Any
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.manifests.scheduler_config import SCHEDULER_CONFIG_KIND
 from wavetank.model.api.codec import encode
 from wavetank.model.evolve import evolve

@@ -12,8 +12,8 @@ import re
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from typing import Any
 
+from wavetank.core.algorithms.differences import Difference, find_differences, pair_json_children
 from wavetank.core.runs.run import Run
-from wavetank.core.support.differences import Difference, find_differences, pair_json_children
 from wavetank.invariants.checker import Checker
 from wavetank.model.api.codec import encode
 from wavetank.model.api.json_mapping import thaw

@@ -20,7 +20,7 @@ from urllib.parse import parse_qsl
 
 from attrs import evolve, frozen
 
-from wavetank.core.support.extras import require_package
+from wavetank.core.modules.extras import require_package
 from wavetank.programs.operators.timer_queue import TimerQueue
 from wavetank.programs.processes.connection import ServerConnection
 from wavetank.programs.serve.handler import IncomingRequest, ServerResponse, error_response

@@ -11,7 +11,7 @@ import re
 from collections.abc import Collection, Iterator, Sequence
 from typing import Any, NamedTuple
 
-from wavetank.core.support.relations import reachable
+from wavetank.core.algorithms.relations import reachable
 from wavetank.invariants.served.final_state import object_name
 from wavetank.invariants.served.fresh_start import kind_of_entry
 from wavetank.invariants.statements import Symptom, facts_of, symptom_of

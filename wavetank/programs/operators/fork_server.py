@@ -18,10 +18,10 @@ from shutil import rmtree
 from time import sleep
 from typing import Any
 
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.extras import require_package
-from wavetank.core.support.forking import fork_child
-from wavetank.core.support.platforms import require_posix
+from wavetank.core.errors import BadInput
+from wavetank.core.modules.extras import require_package
+from wavetank.core.platforms import require_posix
+from wavetank.core.processes.forking import fork_child
 from wavetank.model.assembled.served import INITIAL_CLOCK_TIME
 from wavetank.programs.operators.mocks import HTTP, has_mocks
 from wavetank.programs.operators.process.volume_files import write_in_place

@@ -16,9 +16,9 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.checks.known_findings import KnownFindings
+from wavetank.core.errors import BadInput
 from wavetank.core.extensions import lookup_invariant
 from wavetank.core.models import model_named
-from wavetank.core.support.errors import BadInput
 from wavetank.invariants.served.final_state import object_name
 from wavetank.invariants.statements import Symptom, symptom_of
 from wavetank.model.api.custom_resources import CustomResource

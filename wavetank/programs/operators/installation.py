@@ -11,8 +11,8 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
-from wavetank.core.support.namespaces import current_namespace
+from wavetank.core.errors import BadInput, did_you_mean, truncate_name
+from wavetank.core.settings.namespaces import current_namespace
 from wavetank.invariants.served.final_state import object_name
 from wavetank.manifests import Manifests
 from wavetank.manifests.field_values import walk_fields

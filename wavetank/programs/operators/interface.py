@@ -13,7 +13,7 @@ from typing import Any, Protocol
 
 from attrs import field, frozen
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.programs.operators.cluster import OperatorCluster
 from wavetank.programs.operators.user_operations import UserOperation
 from wavetank.programs.serve.fault_schedule import FaultSchedule, InjectedFault

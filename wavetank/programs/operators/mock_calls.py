@@ -15,8 +15,8 @@ from urllib.parse import parse_qs, parse_qsl, unquote, urlsplit
 
 from attrs import evolve
 
+from wavetank.core.errors import BadInput, short_repr
 from wavetank.core.extensions.validation import error_location, relative_filename
-from wavetank.core.support.errors import BadInput, short_repr
 from wavetank.invariants.served.final_state import StateEntries, mock_entries
 from wavetank.invariants.statements import Symptom, attach_symptom, copy_facts
 from wavetank.model.cluster.cluster import ControlPlane

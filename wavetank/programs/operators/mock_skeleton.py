@@ -7,7 +7,7 @@ import re
 from collections.abc import Collection, Iterable, Iterator
 from contextlib import contextmanager
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.programs.operators.mocks import EXEC, HTTP
 
 _HOST = r"(?P<name>[\w.-]+)(?::(?P<port>\d+))?"

@@ -10,7 +10,7 @@ from typing import Any
 
 from attrs import asdict, evolve
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.core.traces.secrets import SecretRedactor
 from wavetank.core.traces.trace import Trace
 from wavetank.model.api.json_text import parse_json_object, to_canonical_json

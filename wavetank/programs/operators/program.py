@@ -6,7 +6,7 @@ from pathlib import Path
 
 from attrs import frozen
 
-from wavetank.core.support.bundled_files import resolve_bundled
+from wavetank.core.files.bundled_files import resolve_bundled
 
 
 @frozen

@@ -6,8 +6,8 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
-from wavetank.core.support.differences import find_differences
-from wavetank.core.support.passwords import number_passwords
+from wavetank.core.algorithms.differences import find_differences
+from wavetank.core.secrets.passwords import number_passwords
 from wavetank.invariants.plurals import first_items
 from wavetank.invariants.served.final_state import is_timestamp
 from wavetank.model.api.json_text import parse_json_object, to_canonical_json

@@ -18,7 +18,7 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.programs.operators.fork_server import ForkServer
 from wavetank.programs.operators.interface import OperatorExitError, OperatorRunner
 from wavetank.programs.operators.interface import OperatorRun as OperatorRun

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.invariants.served.final_state import object_name
 from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.grouping import group_pairs

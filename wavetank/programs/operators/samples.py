@@ -9,8 +9,8 @@ from pathlib import Path
 
 from attrs import evolve
 
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.input_files import MAX_FILE_BYTES, read_text
+from wavetank.core.errors import BadInput
+from wavetank.core.files.input_files import MAX_FILE_BYTES, read_text
 from wavetank.manifests.documents import Document
 from wavetank.manifests.files import render_command_hint
 from wavetank.manifests.located_yaml import parse_documents

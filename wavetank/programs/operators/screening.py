@@ -9,7 +9,7 @@ from itertools import islice
 
 from attrs import evolve
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.programs.operators.interface import OperatorRun
 from wavetank.programs.operators.lifecycle import UPGRADE_OPERATION
 from wavetank.programs.operators.oracle import FinalStateOracle

@@ -20,8 +20,8 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.core.support.errors import BadInput, did_you_mean, errors_at, short_repr
-from wavetank.core.support.format_versions import IMPLICIT_FORMAT_VERSION, check_format_version
+from wavetank.core.errors import BadInput, did_you_mean, errors_at, short_repr
+from wavetank.core.files.format_versions import IMPLICIT_FORMAT_VERSION, check_format_version
 from wavetank.manifests.located_yaml import (
     LocatedValue,
     non_breaking_space_hint,

@@ -10,7 +10,7 @@ from collections.abc import Callable, Collection, Iterable, Iterator
 from contextlib import suppress
 from itertools import chain, count, islice
 
-from wavetank.core.support.round_robin import interleave
+from wavetank.core.algorithms.round_robin import interleave
 from wavetank.programs.operators.cluster import OperatorCluster
 from wavetank.programs.operators.follow_up_edits import FollowUpEdits
 from wavetank.programs.operators.lifecycle import UPGRADE_OPERATION

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from attrs import evolve
 
-from wavetank.core.support.chunks import halvings
+from wavetank.core.algorithms.chunks import halvings
 from wavetank.programs.operators.plan import OperatorPlan
 from wavetank.programs.serve.fault_schedule import FAULT_TYPES, USER_CATEGORY, InjectedFault
 

@@ -12,7 +12,7 @@ from functools import partial
 from http import HTTPStatus
 from typing import Any
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.model.apiserver.watching import WatchEvent
 from wavetank.model.assembled.served import INITIAL_CLOCK_TIME
 from wavetank.model.cluster.clock import PassTime

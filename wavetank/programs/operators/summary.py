@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from attrs import field, frozen
 
-from wavetank.core.support.brief import detail, with_brief
+from wavetank.core.output.brief import detail, with_brief
 from wavetank.invariants.served.final_state import object_name
 from wavetank.model.api.object_codec import encode_object
 from wavetank.programs.operators.cluster import OperatorCluster

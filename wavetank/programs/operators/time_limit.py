@@ -13,7 +13,7 @@ from collections.abc import Callable
 from contextlib import AbstractContextManager
 from contextvars import ContextVar
 
-from wavetank.core.support.context_variables import setting
+from wavetank.core.context_variables import setting
 
 GRACE_PERIOD_S = 30.0
 """Seconds beyond the limit in which a hunt may screen its samples, or confirm a violation."""

@@ -13,10 +13,10 @@ from typing import Any, Protocol
 
 from attrs import evolve, field, frozen
 
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.passwords import map_passwords
-from wavetank.core.support.round_robin import interleave
-from wavetank.core.support.secret_annotations import REDACTED
+from wavetank.core.algorithms.round_robin import interleave
+from wavetank.core.errors import BadInput
+from wavetank.core.secrets.passwords import map_passwords
+from wavetank.core.secrets.secret_annotations import REDACTED
 from wavetank.invariants.own.exemptions import RETAINED_KINDS, RUN_ONCE_KINDS
 from wavetank.invariants.served.final_state import object_name
 from wavetank.model.api.custom_resources import CustomResource, CustomResourceDefinition

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.model.api.namespace import SYSTEM_NAMESPACES
 from wavetank.model.apiserver.routes import parse_api_path
 from wavetank.programs.operators.cluster import OperatorCluster

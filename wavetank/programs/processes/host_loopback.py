@@ -19,7 +19,7 @@ from functools import partial
 from ipaddress import ip_address
 from pathlib import Path
 
-from wavetank.core.support.forking import fork_child
+from wavetank.core.processes.forking import fork_child
 
 Address = tuple[str, int]
 

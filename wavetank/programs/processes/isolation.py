@@ -18,9 +18,9 @@ from contextlib import closing, contextmanager, suppress
 from functools import cache
 from pathlib import Path
 
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.forking import fork_child
-from wavetank.core.support.interrupts import uninterrupted
+from wavetank.core.errors import BadInput
+from wavetank.core.interrupts.signals import uninterrupted
+from wavetank.core.processes.forking import fork_child
 from wavetank.programs.processes.host_loopback import host_socket_files, keep_host_network
 from wavetank.programs.processes.libc import call_libc
 

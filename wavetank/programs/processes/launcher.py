@@ -20,9 +20,9 @@ from pathlib import Path
 from threading import Thread
 from typing import IO, Any, Self
 
-from wavetank.core.support.errors import BadInput, errors_at
-from wavetank.core.support.interrupts import defer_interrupts
-from wavetank.core.support.watchdog import register_cleanup, unregister_cleanup
+from wavetank.core.errors import BadInput, errors_at
+from wavetank.core.interrupts.signals import defer_interrupts
+from wavetank.core.processes.watchdog import register_cleanup, unregister_cleanup
 
 TAIL_LINES, TAIL_WIDTH = 5, 300
 """Number of output lines in an error message, and the maximum length of each."""

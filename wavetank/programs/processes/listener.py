@@ -11,7 +11,7 @@ from secrets import compare_digest
 
 from attrs import evolve
 
-from wavetank.core.support.secret_path import new_secret_path, target_below
+from wavetank.core.servers.secret_path import new_secret_path, target_below
 from wavetank.programs.processes.connection import RequestHandler, ServerConnection
 from wavetank.programs.processes.host_loopback import LoopbackRelay
 from wavetank.programs.processes.tls import OptionalTls, TlsContextFactory

@@ -13,9 +13,9 @@ from pathlib import Path
 from time import monotonic
 from typing import Any, NamedTuple
 
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.interrupts import uninterrupted
-from wavetank.core.support.watchdog import register_cleanup, unregister_cleanup
+from wavetank.core.errors import BadInput
+from wavetank.core.interrupts.signals import uninterrupted
+from wavetank.core.processes.watchdog import register_cleanup, unregister_cleanup
 from wavetank.programs.processes.go_clock import (
     RealTimeClock,
     UncontrollableError,

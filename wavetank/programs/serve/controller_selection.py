@@ -10,7 +10,7 @@ from collections.abc import Callable, Collection
 
 from attrs import evolve
 
-from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
+from wavetank.core.errors import BadInput, did_you_mean, truncate_name
 from wavetank.model.api.account import ServiceAccount
 from wavetank.model.api.meta import KubeObject, ObjectMeta
 from wavetank.model.apiserver.admission.config import SERVICE_ACCOUNT_PLUGIN

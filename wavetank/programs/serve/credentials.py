@@ -11,8 +11,8 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import Any
 
-from wavetank.core.support.errors import BadInput, truncate_name
-from wavetank.core.support.extras import require_package
+from wavetank.core.errors import BadInput, truncate_name
+from wavetank.core.modules.extras import require_package
 
 
 def server_certificate(*names: str) -> tuple[ssl.SSLContext, str]:

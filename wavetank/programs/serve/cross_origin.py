@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 from collections.abc import Collection, Mapping
 
-from wavetank.core.support.errors import BadInput, short_repr
+from wavetank.core.errors import BadInput, short_repr
 
 _LOOPBACK_HOSTS = ("127.0.0.1", "localhost", "[::1]")
 

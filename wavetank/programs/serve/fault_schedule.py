@@ -16,7 +16,7 @@ from itertools import islice
 
 from attrs import define, field, frozen
 
-from wavetank.core.support.round_robin import interleave
+from wavetank.core.algorithms.round_robin import interleave
 
 READ_CATEGORY = "GET"
 WRITE_CATEGORY = "write"

@@ -17,7 +17,7 @@ from urllib.parse import unquote
 
 from attrs import evolve, frozen
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.model.api.custom_resources import CustomResourceDefinition
 from wavetank.model.api.json_mapping import FrozenJson, freeze, thaw
 from wavetank.model.api.json_text import parse_json_object

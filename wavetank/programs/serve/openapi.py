@@ -11,7 +11,7 @@ from collections.abc import Iterable
 from functools import lru_cache
 from typing import Any
 
-from wavetank.core.support.relations import reachable
+from wavetank.core.algorithms.relations import reachable
 from wavetank.model.api.kind_table import Kind
 from wavetank.model.api.schema.openapi import FieldSchema, struct_fields, struct_name_of
 from wavetank.model.api.schema.tables import RELEASE

@@ -13,10 +13,10 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.passwords import map_passwords
-from wavetank.core.support.secret_annotations import REDACTED
-from wavetank.core.support.secret_texts import may_stand_for
+from wavetank.core.errors import BadInput
+from wavetank.core.secrets.passwords import map_passwords
+from wavetank.core.secrets.secret_annotations import REDACTED
+from wavetank.core.secrets.secret_texts import may_stand_for
 from wavetank.core.traces.secrets import redact_calls
 from wavetank.core.traces.trace_file import read_trace
 from wavetank.model.api.json_text import parse_json, parse_json_object

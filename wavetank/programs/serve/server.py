@@ -15,7 +15,7 @@ from time import monotonic
 
 from attrs import evolve
 
-from wavetank.core.support.secret_path import new_secret_path, target_below
+from wavetank.core.servers.secret_path import new_secret_path, target_below
 from wavetank.model.apiserver.admission.recorded_replies import PendingWebhookCall, WebhookReply
 from wavetank.model.apiserver.rendering import HttpResponse
 from wavetank.model.apiserver.watching import WatchEvent

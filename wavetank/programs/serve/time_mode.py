@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from attrs import frozen
 
-from wavetank.core.support.errors import BadInput, truncate_name
+from wavetank.core.errors import BadInput, truncate_name
 
 
 @frozen

@@ -19,7 +19,7 @@ from urllib.parse import quote, urlsplit
 import h11
 from attrs import frozen
 
-from wavetank.core.support.errors import BadInput, truncate_name
+from wavetank.core.errors import BadInput, truncate_name
 from wavetank.model.api.json_mapping import UntypedFields
 from wavetank.model.api.untyped_fields import nested_object, string_field
 from wavetank.model.apiserver.admission.webhook_requests import webhook_url

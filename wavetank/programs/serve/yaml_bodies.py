@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import json
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.manifests.located_yaml import parse_documents
 
 

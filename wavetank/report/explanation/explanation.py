@@ -14,7 +14,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 
 from attrs import evolve, frozen
 
-from wavetank.core.support.brief import with_brief
+from wavetank.core.output.brief import with_brief
 from wavetank.invariants.plurals import format_count, join_first
 from wavetank.model.cluster.failures import CrashNode
 from wavetank.model.cluster.users import Drain

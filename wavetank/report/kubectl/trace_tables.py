@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.invariants.plurals import format_count
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod

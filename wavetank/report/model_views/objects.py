@@ -8,10 +8,10 @@ from collections.abc import Iterable, Iterator
 from datetime import datetime
 from typing import Any
 
+from wavetank.core.algorithms.differences import Difference, find_differences, pair_json_children
 from wavetank.core.scene import Fact
-from wavetank.core.support.differences import Difference, find_differences, pair_json_children
-from wavetank.core.support.passwords import number_passwords
-from wavetank.core.support.secret_texts import LITERAL_PASSWORDS
+from wavetank.core.secrets.passwords import number_passwords
+from wavetank.core.secrets.secret_texts import LITERAL_PASSWORDS
 from wavetank.invariants.plurals import format_count
 from wavetank.model.api.batch import Job
 from wavetank.model.api.meta import key_of

@@ -15,10 +15,10 @@ from socketserver import TCPServer
 from threading import Lock
 from typing import Any
 
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.http_handler import QuietRequestHandler
-from wavetank.core.support.secret_path import new_secret_path, target_below
-from wavetank.core.support.secret_texts import format_json
+from wavetank.core.errors import BadInput
+from wavetank.core.secrets.secret_texts import format_json
+from wavetank.core.servers.http_handler import QuietRequestHandler
+from wavetank.core.servers.secret_path import new_secret_path, target_below
 from wavetank.report.page import render_html
 from wavetank.report.viewer.session import InteractiveSession
 

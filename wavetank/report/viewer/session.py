@@ -11,10 +11,10 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.core.defects.bank import put_back
+from wavetank.core.errors import BadInput
 from wavetank.core.extensions import invariants_for, loaded_extensions
 from wavetank.core.runs.run import Run, state_digests
 from wavetank.core.runs.step_failures import NO_STEP_RAISES, STEP_ERRORS, running_step
-from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.drift import SkippedStep
 from wavetank.core.traces.record import build_trace, describe_provenance
 from wavetank.core.traces.replay import defect_of

@@ -9,8 +9,8 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from wavetank.core.support.brief import joined
-from wavetank.core.support.errors import BadInput, did_you_mean
+from wavetank.core.errors import BadInput, did_you_mean
+from wavetank.core.output.brief import joined
 from wavetank.core.variants.restrictions import cluster_config, with_cluster_config
 from wavetank.core.variants.warm_ups import WarmUps
 from wavetank.invariants.deadlines.repairs import control_plane_of

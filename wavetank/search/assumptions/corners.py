@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import compress, product
 from typing import NamedTuple, TypeVar
 
-from wavetank.core.support.round_robin import interleave
+from wavetank.core.algorithms.round_robin import interleave
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.grouping import group_pairs
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions, AssumptionSpace

@@ -11,8 +11,8 @@ from typing import Any, NamedTuple, TypeVar
 
 from attrs import evolve, field, frozen
 
-from wavetank.core.support.brief import detail, with_brief
-from wavetank.core.support.errors import BadInput, did_you_mean
+from wavetank.core.errors import BadInput, did_you_mean
+from wavetank.core.output.brief import detail, with_brief
 from wavetank.invariants.kube.oracle.pods import all_containers
 from wavetank.manifests.inventory.startup_times import (
     DEFAULT_STARTUP_SECONDS,

@@ -17,7 +17,7 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from wavetank.core.support.brief import detail
+from wavetank.core.output.brief import detail
 from wavetank.core.variants.restrictions import cluster_config, with_cluster_config
 from wavetank.model.cluster.control_plane_config import ControlPlaneConfig, Host
 from wavetank.model.frozen_map import FrozenMap

@@ -9,7 +9,7 @@ from typing import TypeAlias
 
 from attrs import evolve
 
-from wavetank.core.support.round_robin import interleave
+from wavetank.core.algorithms.round_robin import interleave
 from wavetank.search.assumptions.assumptions import Assumptions, AssumptionSpace
 from wavetank.search.assumptions.drawn_placement import draw_label
 from wavetank.search.assumptions.durations import Range

@@ -15,7 +15,7 @@ from typing import Any
 import attrs
 from attrs import evolve
 
-from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
+from wavetank.core.errors import BadInput, did_you_mean, truncate_name
 from wavetank.core.traces.bounds import check_config
 from wavetank.core.traces.codec import from_json_data, to_json_data
 from wavetank.core.variants.restrictions import (

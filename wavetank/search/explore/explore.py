@@ -11,10 +11,10 @@ from attrs import asdict, evolve, field, frozen
 
 from wavetank.core.defects.bank import put_back
 from wavetank.core.defects.defect import Defect
+from wavetank.core.errors import BadInput
+from wavetank.core.modules.code_digest import code_digest
 from wavetank.core.runs.run import Run
 from wavetank.core.runs.step_failures import hang_watchdog
-from wavetank.core.support.code_digest import code_digest
-from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.codec import to_json_data
 from wavetank.core.traces.record import build_trace
 from wavetank.core.traces.trace import Trace

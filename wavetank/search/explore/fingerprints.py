@@ -18,7 +18,7 @@ from typing import Any, Generic, TypeVar
 
 import attrs
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.model.frozen_list import FrozenList
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.search.explore.space import ReductionFailed

@@ -14,7 +14,7 @@ from typing import Any
 
 import attrs
 
-from wavetank.core.support.errors import BadInput, did_you_mean
+from wavetank.core.errors import BadInput, did_you_mean
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Model

@@ -7,9 +7,9 @@ from typing import Any
 
 from attrs import frozen
 
+from wavetank.core.errors import errors_at
 from wavetank.core.runs.run import Run
 from wavetank.core.runs.step_failures import STEP_ERRORS, begin_step, end_step
-from wavetank.core.support.errors import errors_at
 from wavetank.invariants.checker import Checker, CheckerState
 from wavetank.invariants.evaluation import NamedValues
 from wavetank.model.interface import Action, NotEnabled, Rule

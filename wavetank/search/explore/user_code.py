@@ -7,7 +7,7 @@ import sys
 from pathlib import Path
 
 from wavetank.core.extensions import loaded_extensions
-from wavetank.core.support.imported_files import (
+from wavetank.core.modules.imported_files import (
     CODE_LOADERS,
     file_of_module,
     find_imported_files,

@@ -9,7 +9,7 @@ from hypothesis import assume
 from hypothesis import strategies as st
 from hypothesis.errors import InvalidArgument
 
-from wavetank.core.support.errors import did_you_mean
+from wavetank.core.errors import did_you_mean
 from wavetank.model.api.meta import KubeObject, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from math import inf
 
-from wavetank.core.support.errors import BadInput, truncate_name
+from wavetank.core.errors import BadInput, truncate_name
 from wavetank.model.values import frozen
 
 UNIT_SECONDS = {"s": 1, "m": 60, "h": 3600, "d": 86400}

@@ -8,7 +8,7 @@ from typing import Any
 import attrs
 from attrs import evolve
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.core.variants.control_plane import with_control_plane, with_control_plane_for
 from wavetank.core.variants.restrictions import (
     UNRESTRICTED,

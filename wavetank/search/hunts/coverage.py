@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, Any
 
 from attrs import field
 
+from wavetank.core.errors import BadInput
 from wavetank.core.runs.run import clear_initial_state_cache
-from wavetank.core.support.errors import BadInput
 from wavetank.model.interface import Model
 from wavetank.model.values import frozen
 

@@ -19,7 +19,7 @@ from typing import Any
 
 from attrs import astuple
 
-from wavetank.core.support.errors import BadInput, errors_at, truncate_name
+from wavetank.core.errors import BadInput, errors_at, truncate_name
 from wavetank.search.hunts import process_pool
 from wavetank.search.hunts.parallel import SHUTDOWN_GRACE_SECONDS, PoolResult, PoolTask, TaskFinding
 from wavetank.version import __version__

@@ -15,10 +15,10 @@ from attrs import asdict, evolve, field, frozen
 from attrs.validators import instance_of
 
 from wavetank.core.defects.defect import Anomaly
+from wavetank.core.errors import BadInput
 from wavetank.core.models import variants_of
+from wavetank.core.modules.code_digest import HUNT_PACKAGES, code_digest
 from wavetank.core.runs.step_failures import hang_watchdog
-from wavetank.core.support.code_digest import HUNT_PACKAGES, code_digest
-from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.replay import run_enabled_steps
 from wavetank.core.traces.trace import Trace
 from wavetank.core.traces.trace_file import replace_file

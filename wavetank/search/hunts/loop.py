@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Generic, TypeVar
 
 from attrs import frozen
 
-from wavetank.core.support.interrupts import defer_interrupts
+from wavetank.core.interrupts.signals import defer_interrupts
 from wavetank.search.hunts.budget import Budget
 
 if TYPE_CHECKING:

@@ -20,8 +20,8 @@ from multiprocessing.connection import Connection, wait
 from multiprocessing.process import BaseProcess
 from typing import Any
 
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.interrupts import block_sigint
+from wavetank.core.errors import BadInput
+from wavetank.core.interrupts.signals import block_sigint
 from wavetank.core.traces.trace_file import encode_trace
 from wavetank.search.hunts.hunt import HuntProgress
 from wavetank.search.hunts.parallel import SHUTDOWN_GRACE_SECONDS, PoolResult, PoolTask, TaskFinding

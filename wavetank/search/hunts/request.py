@@ -12,6 +12,7 @@ from attrs import evolve
 
 from wavetank.core.defects.bank import defect_named, is_applicable_to, is_user_defect
 from wavetank.core.defects.defect import Defect
+from wavetank.core.errors import BadInput, did_you_mean, truncate_name
 from wavetank.core.extensions import (
     has_invariant,
     invariants_for,
@@ -20,6 +21,7 @@ from wavetank.core.extensions import (
     lookup_level,
     user_invariants_for,
 )
+from wavetank.core.files.bundled_files import is_existing_path
 from wavetank.core.models import (
     DEFAULT_MODEL,
     MANIFESTS_MODEL,
@@ -32,9 +34,7 @@ from wavetank.core.models import (
 )
 from wavetank.core.proofs.refinement import refinement_invariants
 from wavetank.core.runs.run import Run
-from wavetank.core.support.bundled_files import is_existing_path
-from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
-from wavetank.core.support.namespaces import use_default_namespace
+from wavetank.core.settings.namespaces import use_default_namespace
 from wavetank.core.traces.trace import Trace
 from wavetank.core.variants.effects import describe_unused_limits
 from wavetank.core.variants.restrictions import UNRESTRICTED, Restrictions

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from attrs import evolve
 
-from wavetank.core.support.errors import did_you_mean
+from wavetank.core.errors import did_you_mean
 from wavetank.invariants.own.tracking import is_singleton, registered_controllers
 from wavetank.manifests.edits import ResourceEdits
 from wavetank.model.api.config import ConfigMap, Secret

@@ -15,7 +15,7 @@ from typing import Any
 import attrs
 from attrs import define, field
 
-from wavetank.core.support.relations import reachable
+from wavetank.core.algorithms.relations import reachable
 from wavetank.invariants.feasibility.problem import anti_affinity_of
 from wavetank.manifests.inventory.attachments import claim_names
 from wavetank.manifests.inventory.cascades import declared_needs

@@ -10,7 +10,7 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.core.support.relations import reachable
+from wavetank.core.algorithms.relations import reachable
 from wavetank.invariants.feasibility.problem import affinity_of
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.cascades import with_needed_workloads

@@ -46,7 +46,7 @@ from wavetank.core.runs.guards import GuardCache
 from wavetank.core.runs.request_sites import request_site_of
 from wavetank.core.runs.run import Run
 from wavetank.core.runs.step_failures import STEP_ERRORS, running_step
-from wavetank.core.support.script_words import Notation, stored_word, unknown_command_hint
+from wavetank.core.script_words import Notation, stored_word, unknown_command_hint
 from wavetank.model.cluster.api_requests import configured_requests
 from wavetank.model.cluster.clock import PassTime, PassUntilDue
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane

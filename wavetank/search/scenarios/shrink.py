@@ -13,8 +13,8 @@ from typing import Any
 
 from attrs import evolve
 
+from wavetank.core.algorithms.chunks import halvings
 from wavetank.core.runs.run import Run
-from wavetank.core.support.chunks import halvings
 from wavetank.invariants.checker import Checker
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.search.causes import Cause

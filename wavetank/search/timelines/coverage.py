@@ -6,7 +6,7 @@ from collections import Counter
 
 from attrs import define, field
 
-from wavetank.core.support.brief import joined, with_brief
+from wavetank.core.output.brief import joined, with_brief
 from wavetank.invariants.plurals import format_count
 from wavetank.search.assumptions.corners import Peer
 from wavetank.search.timelines.inside_rules import InjectionCounts, kind_of

@@ -23,8 +23,8 @@ from typing import Self
 
 from attrs import evolve
 
+from wavetank.core.output.brief import briefly
 from wavetank.core.runs.step_cache import StepCache
-from wavetank.core.support.brief import briefly
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
 from wavetank.search.timelines.coverage import STAGE_TITLES, TimelineCoverage
 from wavetank.search.timelines.explored import ExploredStates

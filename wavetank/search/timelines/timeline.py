@@ -7,8 +7,8 @@ from typing import Any, TypeAlias
 
 from attrs import asdict, evolve, frozen
 
+from wavetank.core.errors import BadInput
 from wavetank.core.runs.fair_schedule import StepOrder
-from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.codec import from_json_data, to_json_data
 from wavetank.core.traces.places import Injection, Interruption, Place
 from wavetank.model.interface import Action, Model

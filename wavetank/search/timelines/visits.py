@@ -12,10 +12,10 @@ from random import Random
 
 from attrs import define, evolve, field, frozen
 
+from wavetank.core.algorithms.round_robin import interleave
 from wavetank.core.runs.fair_schedule import StepOrder
 from wavetank.core.runs.step_cache import StepCache
 from wavetank.core.runs.step_failures import small_steps_checked
-from wavetank.core.support.round_robin import interleave
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.model.cluster.controller_registry import KUBELET_PREFIX
 from wavetank.model.interface import Action

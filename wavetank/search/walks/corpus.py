@@ -13,10 +13,10 @@ from itertools import chain
 from pathlib import Path
 from typing import Any, TypeAlias
 
+from wavetank.core.errors import BadInput
+from wavetank.core.files.format_versions import IMPLICIT_FORMAT_VERSION, check_format_version
 from wavetank.core.runs.run import Run, describe_unknown_value
 from wavetank.core.runs.step_failures import hang_watchdog
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.format_versions import IMPLICIT_FORMAT_VERSION, check_format_version
 from wavetank.core.traces.codec import from_json_data, to_json_data
 from wavetank.core.traces.former_names import present_name
 from wavetank.core.traces.trace_file import replace_file

@@ -9,5 +9,5 @@ The format of each written input is documented at the top of a file:
 - scenes: ``scenes/script.py``, with examples in the YAML files next to it;
 - kubelet scenarios: ``kubelet/stories.yaml``, which also has the examples.
 
-``core/support/script_words.py`` declares the words that they share.
+``core/script_words.py`` declares the words that they share.
 """

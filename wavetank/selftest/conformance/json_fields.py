@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection
 from typing import Any, NamedTuple
 
-from wavetank.core.support.errors import BadInput, require_known
+from wavetank.core.errors import BadInput, require_known
 from wavetank.core.traces.codec import TYPE_DESCRIPTIONS
 from wavetank.model.api.causes import describe_json_value
 

@@ -10,8 +10,8 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
-from wavetank.core.support.errors import BadInput, errors_at
-from wavetank.core.support.input_files import decode_text
+from wavetank.core.errors import BadInput, errors_at
+from wavetank.core.files.input_files import decode_text
 
 RECORDING_SUFFIXES = (".jsonl", ".jsonl.gz")
 """File name endings of recordings."""

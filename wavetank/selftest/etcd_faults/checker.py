@@ -15,8 +15,8 @@ from typing import Any
 
 from attrs import frozen
 
+from wavetank.core.errors import BadInput
 from wavetank.core.histories.jepsen import draw_timeline, parse_history, read_text
-from wavetank.core.support.errors import BadInput
 from wavetank.invariants.etcd import consistency, watches
 from wavetank.invariants.etcd.lease_bounds import LeaseTracker
 from wavetank.invariants.etcd.specification import KeySpace

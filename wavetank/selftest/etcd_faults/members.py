@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
-from wavetank.core.support.watchdog import guarded_temp_folder
+from wavetank.core.processes.watchdog import guarded_temp_folder
 from wavetank.programs.etcd.server import START_TIMEOUT, etcd_command, local_url
 from wavetank.programs.processes.launcher import Process, free_ports
 from wavetank.selftest.etcd_faults.proxy import NetworkProxy

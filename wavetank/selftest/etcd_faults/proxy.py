@@ -13,7 +13,7 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from functools import partial
 
-from wavetank.core.support.loop_thread import running_in_thread
+from wavetank.core.servers.loop_thread import running_in_thread
 
 CLIENT_SOURCE = "clients"
 """The source name for connections that do not come from a member."""

@@ -9,7 +9,7 @@ import pickle
 import signal
 import sys
 
-from wavetank.core.support.forking import send_results
+from wavetank.core.processes.forking import send_results
 from wavetank.selftest.mutants.oracles import run_oracle
 
 if __name__ == "__main__":

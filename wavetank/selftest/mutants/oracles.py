@@ -17,8 +17,8 @@ from pathlib import Path
 
 from attrs import evolve
 
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.forking import run_in_fork
+from wavetank.core.errors import BadInput
+from wavetank.core.processes.forking import run_in_fork
 from wavetank.selftest.mutants.baseline import (
     TrialRecord,
     clear_caches,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.selftest.conformance.suite import SUITE_REGISTRY, detect_suite, load_suite
 from wavetank.selftest.mutants.trials import TrialResults
 

@@ -10,9 +10,9 @@ from random import Random
 from typing import Any
 
 from wavetank.core.extensions import invariants_for
+from wavetank.core.files.bundled_files import resolve_bundled
 from wavetank.core.models import config_sampler_of, model_named, variants_of
 from wavetank.core.runs.run import Run
-from wavetank.core.support.bundled_files import resolve_bundled
 from wavetank.core.traces.trace_file import read_trace
 from wavetank.invariants.checker import Checker
 from wavetank.model.evolve import evolve

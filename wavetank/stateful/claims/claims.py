@@ -16,7 +16,7 @@ from pathlib import Path
 from types import FrameType
 from typing import TYPE_CHECKING, Any
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.core.traces.machines import INSTANCE_CLAIM_PREFIX, ONE_LINE_CLAIM_ATTRIBUTE
 from wavetank.stateful.support.call_sites import SourceLine
 from wavetank.stateful.support.pass_warnings import is_plain_test, warn_if_test_passes

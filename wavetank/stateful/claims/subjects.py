@@ -9,7 +9,7 @@ from typing import Any, TypeVar
 from attrs import field, frozen
 from hypothesis.errors import InvalidDefinition
 
-from wavetank.core.support.errors import BadInput, errors_at
+from wavetank.core.errors import BadInput, errors_at
 from wavetank.invariants.plurals import format_count, join_first, plural_of
 from wavetank.manifests.inventory.service_roles import follows_single_pod, unused_ports
 from wavetank.manifests.inventory.workloads import representative_pods

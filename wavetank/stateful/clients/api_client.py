@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from wavetank.core.support.errors import BadInput, require_known
+from wavetank.core.errors import BadInput, require_known
 from wavetank.core.traces.objects_read import API_CALL, report_failed_call
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.model.api.config import ConfigMap

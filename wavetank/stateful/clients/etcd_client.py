@@ -9,7 +9,7 @@ from typing import Any, Literal, TypedDict, TypeVar, Unpack
 
 from attrs import frozen
 
-from wavetank.core.support.errors import BadInput, require_known, short_repr
+from wavetank.core.errors import BadInput, require_known, short_repr
 from wavetank.core.traces.codec import from_json_data, to_json_data
 from wavetank.model.etcd.client_actions import GiveUp
 from wavetank.model.etcd.cluster import EtcdState

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 from attrs import evolve, frozen
 
-from wavetank.core.support.errors import BadInput, require_known
+from wavetank.core.errors import BadInput, require_known
 from wavetank.core.traces.objects_read import FAILED_ETCD_CALL, report_failed_call
 from wavetank.engine.setups import Setups
 from wavetank.invariants.deadlines.repairs import control_plane_of

@@ -9,7 +9,7 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from wavetank.core.support.errors import BadInput, did_you_mean
+from wavetank.core.errors import BadInput, did_you_mean
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.kube.oracle.convergence import (
     SECONDS_PER_ROUND,

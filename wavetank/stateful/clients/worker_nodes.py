@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from attrs import frozen
 
-from wavetank.core.support.errors import BadInput, require_known
+from wavetank.core.errors import BadInput, require_known
 from wavetank.core.traces.objects_read import FAILED_WORKER_CALL, report_failed_call
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.model.cluster.cluster import ControlPlane

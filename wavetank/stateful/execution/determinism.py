@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Hashable
 from typing import TYPE_CHECKING, Any
 
-from wavetank.core.support.secret_texts import hide_in_message
+from wavetank.core.secrets.secret_texts import hide_in_message
 from wavetank.model.interface import Action
 from wavetank.stateful.execution.scripts import RuleInvocation, RuleLog
 from wavetank.stateful.support.call_sites import method_of

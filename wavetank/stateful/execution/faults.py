@@ -10,9 +10,9 @@ from typing import Any
 
 import attrs
 
+from wavetank.core.errors import BadInput, did_you_mean
 from wavetank.core.models import huntable_model_names, model_named
 from wavetank.core.runs.run import Run, why_not_enabled
-from wavetank.core.support.errors import BadInput, did_you_mean
 from wavetank.core.variants.effects import do_limits_fit, rules_of_fault, why_impossible
 from wavetank.core.variants.restrictions import OPERATION_NAMES, fault_named
 from wavetank.invariants.deadlines.repairs import control_plane_of

@@ -6,10 +6,10 @@ from collections.abc import Callable, Generator
 from functools import partial
 from typing import Any
 
+from wavetank.core.errors import BadInput
 from wavetank.core.runs.pending_retries import RetryAllowance, useful_retries
 from wavetank.core.runs.recovery import run_recovery_phase
 from wavetank.core.runs.run import Run
-from wavetank.core.support.errors import BadInput
 from wavetank.core.variants.convergence import MAX_ROUNDS, pending_work
 from wavetank.core.variants.restrictions import cluster_config
 from wavetank.invariants.deadlines.repairs import control_plane_of

@@ -10,7 +10,7 @@ from collections.abc import Callable
 from inspect import unwrap
 from typing import TYPE_CHECKING, Any, NoReturn
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.model.api.condition_status import ConditionTruthError
 from wavetank.stateful.claims.own_invariants import invariant_that_raised
 from wavetank.stateful.execution.concurrency.blocking import BlockedClient

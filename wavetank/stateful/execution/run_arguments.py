@@ -18,7 +18,7 @@ from hypothesis.errors import InvalidArgument, UnsatisfiedAssumption
 from hypothesis.reporting import verbose_report
 from hypothesis.stateful import Bundle, RuleBasedStateMachine
 
-from wavetank.core.support.secret_texts import original_among
+from wavetank.core.secrets.secret_texts import original_among
 from wavetank.model.api.meta import ApiObject, key_of
 from wavetank.stateful.execution.bundles import Bundles
 from wavetank.stateful.execution.scripts import CallNotEnabled, InvalidScript, RuleInvocation

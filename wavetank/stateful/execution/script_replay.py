@@ -14,8 +14,8 @@ from attrs import evolve
 from hypothesis import strategies as st
 from hypothesis.errors import UnsatisfiedAssumption
 
-from wavetank.core.support.context_variables import setting
-from wavetank.core.support.errors import errors_at
+from wavetank.core.context_variables import setting
+from wavetank.core.errors import errors_at
 from wavetank.model.interface import Action
 from wavetank.search.reduction.reads import OutsideSlice
 from wavetank.stateful.execution.execution import Execution

@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, Any
 
 from hypothesis.errors import InvalidDefinition
 
+from wavetank.core.errors import BadInput
 from wavetank.core.runs.fair_schedule import FairSchedule
-from wavetank.core.support.errors import BadInput
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.interface import Action
 from wavetank.stateful.execution.run_status import RunPhase

@@ -10,7 +10,7 @@ from traceback import walk_stack, walk_tb
 from types import FrameType, TracebackType
 from typing import NoReturn
 
-from wavetank.core.support.imported_files import is_users_module
+from wavetank.core.modules.imported_files import is_users_module
 from wavetank.stateful.support.call_sites import SourceLine
 from wavetank.stateful.support.forced_exit import forcing_exit
 from wavetank.stateful.support.user_source import parse_file

@@ -10,13 +10,13 @@ from base64 import b64encode
 from collections.abc import Iterable
 from typing import Any
 
-from wavetank.core.support.passwords import decode_base64
-from wavetank.core.support.secret_annotations import (
+from wavetank.core.secrets.passwords import decode_base64
+from wavetank.core.secrets.secret_annotations import (
     MIN_SEARCHED_LENGTH,
     REDACTED,
     is_public_annotation,
 )
-from wavetank.core.support.secret_texts import HIDDEN_IN_TRACES
+from wavetank.core.secrets.secret_texts import HIDDEN_IN_TRACES
 from wavetank.core.traces.secrets import SecretRedactor
 from wavetank.manifests.inventory.initial_objects import BLANK_SECRET_VALUE
 from wavetank.manifests.secret_values import SecretValues

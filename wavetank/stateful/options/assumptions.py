@@ -6,8 +6,8 @@ from collections.abc import Mapping
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
+from wavetank.core.errors import BadInput
 from wavetank.core.extensions import is_user_invariant, user_invariants_for
-from wavetank.core.support.errors import BadInput
 from wavetank.core.variants.restrictions import (
     Restrictions,
     cluster_config,

@@ -6,8 +6,8 @@ import warnings
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
+from wavetank.core.errors import BadInput, did_you_mean
 from wavetank.core.runs.run import Run
-from wavetank.core.support.errors import BadInput, did_you_mean
 from wavetank.core.variants.restrictions import cluster_config, with_cluster_config
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.manifests.behaviours import behaviours_in_annotations

@@ -13,11 +13,11 @@ from enum import Enum, auto
 from functools import cached_property
 from typing import Any
 
+from wavetank.core.errors import BadInput, did_you_mean
 from wavetank.core.extensions import invariants_for, is_user_invariant, user_invariants_for
 from wavetank.core.models import has_user_extensions
-from wavetank.core.support.discovery import subcomponent_of
-from wavetank.core.support.errors import BadInput, did_you_mean
-from wavetank.core.support.model_checks import check_model_given
+from wavetank.core.modules.discovery import subcomponent_of
+from wavetank.core.settings.model_checks import check_model_given
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, Kind, is_user_declared
 from wavetank.invariants.own.tracking import registered_controllers

@@ -6,8 +6,8 @@ from collections.abc import Iterator
 from itertools import islice
 from typing import Any
 
+from wavetank.core.errors import BadInput
 from wavetank.core.runs.run import Run
-from wavetank.core.support.errors import BadInput
 from wavetank.core.variants.convergence import NotConverged, describe_full_database, pending_objects
 from wavetank.core.variants.restrictions import cluster_config, with_cluster_config
 from wavetank.core.variants.warm_ups import WarmUps

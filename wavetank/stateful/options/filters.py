@@ -12,8 +12,8 @@ from pathlib import Path
 from types import FrameType
 from typing import TypeAlias
 
+from wavetank.core.errors import BadInput
 from wavetank.core.models import controller_locations
-from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.objects_read import Query, is_listening, listening_to_queries
 from wavetank.invariants.invariant import Invariant
 from wavetank.model.api.kind_names import kind_name

@@ -16,8 +16,8 @@ from attrs import evolve, frozen
 from hypothesis import reject
 from hypothesis import strategies as st
 
+from wavetank.core.errors import BadInput
 from wavetank.core.runs.run import Run
-from wavetank.core.support.errors import BadInput
 from wavetank.core.variants.restrictions import Restrictions
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.present_rules import with_present_rules

@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Any
 import attrs
 
 from wavetank.core.models import huntable_model_names, model_named
+from wavetank.core.modules.imported_files import file_of_module
 from wavetank.core.runs.run import Run
-from wavetank.core.support.imported_files import file_of_module
 from wavetank.core.variants.effects import describe_unused_limits
 from wavetank.invariants.invariant import declared_invariants, is_user_declared
 from wavetank.model.interface import Model

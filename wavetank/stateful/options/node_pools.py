@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from wavetank.core.support.errors import BadInput, did_you_mean
+from wavetank.core.errors import BadInput, did_you_mean
 from wavetank.core.variants.restrictions import cluster_config, with_cluster_config
 from wavetank.invariants.plurals import format_count, join_first
 from wavetank.model.api.node import Node

@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING, Annotated, Any, Union, get_args, get_origin
 
 from hypothesis.strategies import SearchStrategy
 
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.imported_files import file_of_module
+from wavetank.core.errors import BadInput
+from wavetank.core.modules.imported_files import file_of_module
 from wavetank.stateful.support.pass_warnings import PLAIN_TEST_ATTRIBUTE
 from wavetank.stateful.support.user_source import class_definition, defined_name, users_frame
 

@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING, Any
 from attrs import evolve
 from hypothesis import settings
 
+from wavetank.core.errors import BadInput
 from wavetank.core.extensions import is_user_invariant
 from wavetank.core.models import has_user_extensions
+from wavetank.core.output.brief import with_brief
 from wavetank.core.runs.run import Run
-from wavetank.core.support.brief import with_brief
-from wavetank.core.support.errors import BadInput
 from wavetank.core.variants.restrictions import Restrictions, fault_limits
 from wavetank.stateful.options.cluster_source import has_config_of_defect
 from wavetank.stateful.options.machine_options import MachineOptions

@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING
 
 from attrs import evolve
 
-from wavetank.core.support.bundled_files import resolve_bundled
-from wavetank.core.support.platforms import with_slashes
+from wavetank.core.files.bundled_files import resolve_bundled
+from wavetank.core.platforms import with_slashes
 from wavetank.manifests.files import parse_values_files
 from wavetank.manifests.repository import ReadOptions
 

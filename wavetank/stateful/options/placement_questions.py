@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Iterator, Mapping
 from contextlib import AbstractContextManager
 
-from wavetank.core.support.brief import detail
+from wavetank.core.output.brief import detail
 from wavetank.invariants.feasibility.z3_checks import Z3Check, recording_questions
 from wavetank.stateful.options.machine_options import MachineOptions
 

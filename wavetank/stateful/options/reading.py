@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, cast
 
 from attrs import evolve
 
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.input_warnings import listen_for_warnings
+from wavetank.core.errors import BadInput
+from wavetank.core.files.input_warnings import listen_for_warnings
 from wavetank.manifests.inventory.configuration import ManifestModel
 from wavetank.manifests.inventory.machine_cluster import load_machine_cluster
 from wavetank.manifests.repository import ReadOptions

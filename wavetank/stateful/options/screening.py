@@ -13,8 +13,8 @@ from random import Random
 from typing import Any
 
 from wavetank.core.conditions.recording import CoverageRecording, record_condition_coverage
+from wavetank.core.modules.discovery import subcomponent_of
 from wavetank.core.runs.run import clear_initial_state_cache
-from wavetank.core.support.discovery import subcomponent_of
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Kind
 from wavetank.search.generation.subjects import all_subjects

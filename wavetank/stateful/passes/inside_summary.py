@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
 from attrs import evolve
 
-from wavetank.core.support.brief import briefly, detail, joined, labelled, with_brief
+from wavetank.core.output.brief import briefly, detail, joined, labelled, with_brief
 from wavetank.core.traces.places import MAX_DELAY_SECONDS, Interruption
 from wavetank.engine.inside_summary import InsideCoverage
 from wavetank.invariants.plurals import format_count, join_first

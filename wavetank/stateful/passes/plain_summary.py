@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from wavetank.core.support.brief import labelled, with_brief
+from wavetank.core.output.brief import labelled, with_brief
 from wavetank.core.variants.control_plane import describe_routes, describe_timeouts
 from wavetank.core.variants.restrictions import cluster_config
 from wavetank.invariants.plurals import format_count

@@ -12,9 +12,9 @@ from collections.abc import Iterator
 from attrs import define, field
 from hypothesis import settings
 
+from wavetank.core.errors import BadInput
+from wavetank.core.interrupts.deadlines import ExternalTimeout
 from wavetank.core.runs.run import Run
-from wavetank.core.support.deadlines import ExternalTimeout
-from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.replay import ReplayResult
 from wavetank.core.traces.trace import Trace
 from wavetank.engine.progress import showing_progress

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from attrs import evolve
 from hypothesis import strategies as st
 
-from wavetank.core.support.bisection import first_where
+from wavetank.core.algorithms.bisection import first_where
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions, AssumptionSpace
 from wavetank.search.assumptions.drawn_placement import draw_label

@@ -13,7 +13,7 @@ from collections.abc import Iterator
 
 from hypothesis import settings
 
-from wavetank.core.support.brief import labelled, with_brief
+from wavetank.core.output.brief import labelled, with_brief
 from wavetank.core.traces.disturbances import is_disturbance
 from wavetank.engine.search_order import SearchOrder
 from wavetank.engine.timelines import play_search

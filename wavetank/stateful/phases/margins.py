@@ -13,8 +13,8 @@ from typing import Any
 
 from hypothesis import settings
 
+from wavetank.core.output.brief import joined, with_brief
 from wavetank.core.runs.run import Run
-from wavetank.core.support.brief import joined, with_brief
 from wavetank.core.traces.disturbances import is_disturbance
 from wavetank.engine.client import TimelineOutcome
 from wavetank.engine.load_margins import describe_load_margins

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.core.runs.run import Run
-from wavetank.core.support.model_checks import check_model_given
+from wavetank.core.settings.model_checks import check_model_given
 from wavetank.invariants.checker import Checker
 from wavetank.stateful.execution.scripts import MachineFailure
 from wavetank.stateful.options.machine_setup import MachineSetup

@@ -19,10 +19,10 @@ from attrs import evolve
 from hypothesis import settings
 from hypothesis.errors import InvalidDefinition, UnsatisfiedAssumption
 
+from wavetank.core.errors import BadInput
 from wavetank.core.extensions import is_user_invariant
 from wavetank.core.models import MANIFESTS_MODEL, all_custom_controllers, model_named
 from wavetank.core.runs.run import Run
-from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.disturbances import is_disturbance
 from wavetank.core.variants.control_plane import has_failover
 from wavetank.core.variants.restrictions import UNRESTRICTED, with_cluster_config

@@ -7,7 +7,7 @@ from contextlib import contextmanager
 
 from attrs import define
 
-from wavetank.core.support.brief import detail
+from wavetank.core.output.brief import detail
 from wavetank.stateful.passes.statistics import MachineTotals
 
 SHARE_AFTER_TIMELINES = 0.2

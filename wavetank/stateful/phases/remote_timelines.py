@@ -15,9 +15,9 @@ from typing import TYPE_CHECKING, Any
 
 from attrs import frozen
 
+from wavetank.core.errors import BadInput, errors_at
+from wavetank.core.modules.imported_files import file_of_module
 from wavetank.core.runs.step_cache import StepCache
-from wavetank.core.support.errors import BadInput, errors_at
-from wavetank.core.support.imported_files import file_of_module
 from wavetank.invariants.invariant import is_user_declared
 from wavetank.model.digest import make_caching_digest
 from wavetank.stateful.phases.context import MachineTest, running

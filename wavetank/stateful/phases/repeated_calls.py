@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING, Any
 
 from hypothesis.errors import FailedHealthCheck
 
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.secret_texts import hide_in_message
+from wavetank.core.errors import BadInput
+from wavetank.core.secrets.secret_texts import hide_in_message
 from wavetank.stateful.execution.script_replay import why_last_call_is_not_made
 from wavetank.stateful.execution.scripts import MachineScript, RuleInvocation
 

@@ -20,9 +20,9 @@ from typing import TYPE_CHECKING, Any
 
 from attrs import evolve, frozen
 
+from wavetank.core.algorithms.round_robin import interleave
 from wavetank.core.runs.step_failures import small_steps_checked
-from wavetank.core.support.model_checks import check_model_given
-from wavetank.core.support.round_robin import interleave
+from wavetank.core.settings.model_checks import check_model_given
 from wavetank.core.traces.places import Injection, Interruption, When
 from wavetank.engine.inside_summary import Progress
 from wavetank.engine.progress import show_progress

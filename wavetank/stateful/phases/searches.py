@@ -15,7 +15,7 @@ from hypothesis import Phase, settings
 from hypothesis._settings import local_settings
 from hypothesis.errors import UnsatisfiedAssumption
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.search.reduction.reads import OutsideSlice
 from wavetank.stateful.execution.scripts import is_test_failure
 from wavetank.stateful.options.definitions import MachineKind

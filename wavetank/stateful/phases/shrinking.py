@@ -13,10 +13,10 @@ from attrs import define, field
 from hypothesis import Phase, settings
 from hypothesis.control import current_build_context, currently_in_test_context
 
+from wavetank.core.output.failure_listener import announce_interrupt
 from wavetank.core.runs.fair_schedule import is_fair_work
 from wavetank.core.runs.shrink import shrink, steps_of_batches
 from wavetank.core.runs.step_cache import StepCache
-from wavetank.core.support.failure_listener import announce_interrupt
 from wavetank.core.traces.places import DELAY_EVENTS, Injection
 from wavetank.core.variants.convergence import NotConverged
 from wavetank.engine.progress import show_progress

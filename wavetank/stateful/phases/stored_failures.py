@@ -15,8 +15,8 @@ from typing import Any
 from attrs import frozen
 from hypothesis import Phase, core, settings
 
-from wavetank.core.support.secret_annotations import REDACTED
-from wavetank.core.support.secret_texts import (
+from wavetank.core.secrets.secret_annotations import REDACTED
+from wavetank.core.secrets.secret_texts import (
     HIDDEN_IN_TRACES,
     format_json,
     hide_in_message,

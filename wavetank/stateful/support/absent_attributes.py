@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import NoReturn
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 
 
 class AttributeIsAbsent(BadInput, AttributeError):

@@ -8,7 +8,7 @@ from traceback import walk_stack, walk_tb
 from types import CodeType, FrameType
 from typing import NamedTuple, TypeAlias
 
-from wavetank.core.support.secret_texts import hide_in_message
+from wavetank.core.secrets.secret_texts import hide_in_message
 from wavetank.core.traces.places import RESTART_CALL, Injection, Interruption, When
 from wavetank.invariants.plurals import format_count
 

@@ -10,7 +10,7 @@ from typing import NoReturn
 import hypothesis
 from hypothesis.stateful import RuleBasedStateMachine
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 
 OVERRIDDEN_METHODS = ("setup_state", "_to_test_case", "check_invariants")
 

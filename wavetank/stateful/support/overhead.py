@@ -17,7 +17,7 @@ from typing import Any, TypeVar
 
 from hypothesis.control import current_build_context, currently_in_test_context
 
-from wavetank.core.support.garbage_collection import GC_THRESHOLD
+from wavetank.core.processes.garbage_collection import GC_THRESHOLD
 
 _CORE_MODULE = "hypothesis.core"
 _PROVIDERS_MODULE = "hypothesis.internal.conjecture.providers"

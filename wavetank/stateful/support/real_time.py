@@ -16,8 +16,8 @@ from inspect import unwrap
 from types import FrameType
 from typing import Any, Protocol
 
-from wavetank.core.support.context_variables import setting
-from wavetank.core.support.imported_files import is_users_module
+from wavetank.core.context_variables import setting
+from wavetank.core.modules.imported_files import is_users_module
 
 _FRAMEWORKS = sys.stdlib_module_names | {"wavetank", "hypothesis", "_pytest"}
 

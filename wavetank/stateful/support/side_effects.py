@@ -46,7 +46,7 @@ from types import (
 )
 from typing import Any
 
-from wavetank.core.support.imported_files import CODE_LOADERS, is_known_library
+from wavetank.core.modules.imported_files import CODE_LOADERS, is_known_library
 from wavetank.invariants.visibility import with_nested_code
 from wavetank.model import identity_cache
 

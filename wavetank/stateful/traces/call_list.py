@@ -9,8 +9,8 @@ from pathlib import Path
 
 from attrs import evolve
 
-from wavetank.core.support.brief import detail, with_brief
-from wavetank.core.support.secret_texts import hide_in_message
+from wavetank.core.output.brief import detail, with_brief
+from wavetank.core.secrets.secret_texts import hide_in_message
 from wavetank.core.traces.places import Injection, When
 from wavetank.invariants.plurals import format_count
 from wavetank.report.step_text import omit_rows, truncate_line

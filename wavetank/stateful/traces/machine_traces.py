@@ -12,17 +12,17 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.core.defects.bank import defect_named, is_user_defect
+from wavetank.core.errors import BadInput
 from wavetank.core.extensions import (
     extensions_needed_by,
     extensions_with,
 )
 from wavetank.core.models import has_user_extensions, model_named
+from wavetank.core.modules.imported_files import file_of_module
+from wavetank.core.output.brief import detail
+from wavetank.core.output.safe_text import escape_output
 from wavetank.core.runs.run import Run, sampled_digests
-from wavetank.core.support.brief import detail
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.imported_files import file_of_module
-from wavetank.core.support.safe_text import escape_output
-from wavetank.core.support.secret_texts import hide_in_message
+from wavetank.core.secrets.secret_texts import hide_in_message
 from wavetank.core.traces.machines import INSTANCE_CLAIM_PREFIX, source_file
 from wavetank.core.traces.objects_read import Reads, code_name, recording_reads
 from wavetank.core.traces.record import describe_provenance, repeat_with_reads

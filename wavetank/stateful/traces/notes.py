@@ -10,7 +10,7 @@ from hypothesis import Verbosity, settings
 from hypothesis._settings import local_settings
 from hypothesis.reporting import with_reporter
 
-from wavetank.core.support.secret_texts import hide_in_message
+from wavetank.core.secrets.secret_texts import hide_in_message
 
 NOTES_TITLE = "Notes"
 

@@ -11,7 +11,7 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.invariants.plurals import format_count
 from wavetank.search.hunts.dask_pool import DaskPool
 from wavetank.search.timelines.visits import Visit

@@ -15,8 +15,8 @@ from typing import Any
 
 from attrs import define, field
 
-from wavetank.core.support.forking import become_worker, fork_child, kill_child
-from wavetank.core.support.interrupts import uninterrupted
+from wavetank.core.interrupts.signals import uninterrupted
+from wavetank.core.processes.forking import become_worker, fork_child, kill_child
 from wavetank.invariants.plurals import format_count
 from wavetank.search.timelines.timeline import Timeline
 from wavetank.search.timelines.visits import Visit

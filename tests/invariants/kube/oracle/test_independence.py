@@ -7,7 +7,7 @@ import pytest
 
 from wavetank.core.extensions import invariants_for
 from wavetank.core.models import model_named
-from wavetank.core.support.discovery import invariant_modules, subcomponent_of
+from wavetank.core.modules.discovery import invariant_modules, subcomponent_of
 
 PACKAGES = ("wavetank.invariants.kube", "wavetank.invariants.feasibility")
 MODULES = [module for package in PACKAGES for module in invariant_modules(package)[1:]]

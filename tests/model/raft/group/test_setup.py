@@ -8,8 +8,8 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from tests.model.raft.group.driving import group_with_leader, new_group
+from wavetank.core.errors import BadInput
 from wavetank.core.models import huntable_model_names, model_named
-from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.codec import from_json_data, to_json_data
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.conf_change import Configuration

@@ -15,7 +15,7 @@ import pytest
 
 from tests.support.clock import HANG_SECONDS, eventually
 from tests.support.real_programs import require_program
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 
 pytest.importorskip("h11", reason="pip install h11")
 

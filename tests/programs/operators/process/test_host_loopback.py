@@ -9,7 +9,7 @@ import pytest
 
 from tests.programs.operators.support import CASES, case_config, run_creation_scenario
 from wavetank.cli import main
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.programs.operators.process.hunt import ProcessHunt
 from wavetank.programs.processes import isolation
 from wavetank.programs.processes.isolation import LinuxNamespaces, prepare_isolation

@@ -10,7 +10,7 @@ pytest.importorskip("h11", reason="pip install h11")
 pytest.importorskip("trustme", reason="pip install trustme")
 
 from wavetank.cli import main
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.core.traces.trace_file import dump_trace
 from wavetank.model.api.object_codec import encode_object
 from wavetank.model.machines.environment import expand_references

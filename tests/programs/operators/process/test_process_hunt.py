@@ -13,7 +13,7 @@ from wavetank.search.hunts.budget import Budget
 
 pytest.importorskip("h11", reason="pip install h11")
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.programs.operators.plan import OperatorPlan
 from wavetank.programs.operators.process.hunt import (
     FINAL_STATE_INVARIANT,

@@ -10,7 +10,7 @@ import pytest
 from attrs import evolve
 
 from wavetank.cli import conform_trace
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.selftest.conformance.raft_trace.record import Plan, record
 from wavetank.selftest.conformance.raft_trace.write import as_lines
 

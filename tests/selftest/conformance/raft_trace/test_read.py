@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.selftest.conformance.raft_trace.event import (
     TraceMessage,
     TracingEvent,

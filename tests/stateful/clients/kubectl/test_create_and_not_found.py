@@ -6,7 +6,7 @@ import pytest
 from hypothesis import settings
 from hypothesis.stateful import rule
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.core.traces.replay import replay
 from wavetank.core.traces.trace_file import dump_trace, load_trace
 from wavetank.stateful import FullMachine, KubeMachine

@@ -5,7 +5,7 @@ from hypothesis.stateful import invariant, rule
 
 from tests.stateful.apps import counterexample, deployment
 from wavetank import KubeConfig, load_manifest_model, read_trace, replay, save_trace
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.stateful import FullMachine, KubeMachine, RejectedRequestWarning
 
 AUTOSCALER = """

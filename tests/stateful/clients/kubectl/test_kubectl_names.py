@@ -2,7 +2,7 @@
 
 import pytest
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 
 
 @pytest.mark.slow

@@ -24,10 +24,10 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.core.defects.bank import defect_named, put_back
+from wavetank.core.errors import BadInput, short_repr
 from wavetank.core.models import model_named
 from wavetank.core.runs.run import state_after, why_not_enabled
 from wavetank.core.runs.step_failures import hang_watchdog
-from wavetank.core.support.errors import BadInput, short_repr
 from wavetank.core.traces.codec import to_json_data
 from wavetank.core.traces.first_release.recognition import (
     FULL_MODEL_RAFT_ACTION_NAMES,

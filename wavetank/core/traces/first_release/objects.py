@@ -12,7 +12,7 @@ from typing import Any, Union, get_args, get_origin, get_type_hints
 import attrs
 from attrs import evolve, frozen
 
-from wavetank.core.support.errors import BadInput, short_repr
+from wavetank.core.errors import BadInput, short_repr
 from wavetank.core.traces.codec import check_field_names, check_type, from_json_data
 from wavetank.model.api.affinity import (
     Affinity,

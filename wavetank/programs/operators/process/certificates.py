@@ -10,7 +10,7 @@ from functools import cache, lru_cache
 from importlib.util import find_spec
 from typing import Any
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 
 
 def can_issue_certificates() -> bool:

@@ -14,7 +14,7 @@ from typing import Any, cast
 
 from attrs import frozen
 
-from wavetank.core.support.forking import ForkedCall
+from wavetank.core.processes.forking import ForkedCall
 from wavetank.programs.operators.interface import OperatorRun
 from wavetank.programs.operators.permissions import MissingRule
 from wavetank.programs.operators.plan import OperatorPlan

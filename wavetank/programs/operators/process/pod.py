@@ -14,7 +14,7 @@ from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.model.api.json_text import to_canonical_json
 from wavetank.model.api.object_codec import encode_object
 from wavetank.model.cluster.clients import Call

@@ -18,7 +18,7 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.model.apiserver.watching import WatchEvent
 from wavetank.model.cluster.clients import Call
 from wavetank.programs.operators.cluster import OperatorCluster

@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Any
 from weakref import WeakKeyDictionary
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.invariants.statements import Symptom, attach_symptom
 from wavetank.model.apiserver.routes import parse_api_path
 from wavetank.programs.operators.lifecycle import UPGRADE_OPERATION

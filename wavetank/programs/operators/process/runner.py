@@ -9,9 +9,9 @@ from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
 
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.platforms import require_posix
-from wavetank.core.support.watchdog import guarded_temp_folder
+from wavetank.core.errors import BadInput
+from wavetank.core.platforms import require_posix
+from wavetank.core.processes.watchdog import guarded_temp_folder
 from wavetank.programs.operators.interface import OperatorExitError, OperatorRun, OperatorRunner
 from wavetank.programs.operators.mock_skeleton import noting_mock_skeleton
 from wavetank.programs.operators.process.certificates import can_issue_certificates

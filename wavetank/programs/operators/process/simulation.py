@@ -11,7 +11,7 @@ from collections.abc import Callable
 from time import monotonic, time
 from typing import Any
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.programs.operators.lifecycle import format_duration
 from wavetank.programs.operators.process.idle_meter import IdleMeter
 from wavetank.programs.operators.process.replicas import ReplicatedRun

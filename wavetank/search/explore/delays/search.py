@@ -21,11 +21,11 @@ from attrs import define, field
 
 from wavetank.core.defects.bank import put_back
 from wavetank.core.defects.defect import Defect
+from wavetank.core.errors import BadInput
 from wavetank.core.extensions import invariants_for
+from wavetank.core.interrupts.signals import defer_interrupts
 from wavetank.core.runs.run import Run
 from wavetank.core.runs.step_failures import hang_watchdog
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.interrupts import defer_interrupts
 from wavetank.core.traces.record import build_trace
 from wavetank.core.traces.trace import Trace
 from wavetank.core.variants.restrictions import USER_OPERATIONS

@@ -22,8 +22,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import IO, Any
 
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.platforms import require_posix
+from wavetank.core.errors import BadInput
+from wavetank.core.platforms import require_posix
 from wavetank.core.traces.former_names import present_name
 from wavetank.search.explore.search.parent_log import RECORD_STRUCT, Frontier, ParentLog
 from wavetank.version import __version__

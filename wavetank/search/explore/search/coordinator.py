@@ -17,8 +17,8 @@ from time import monotonic
 
 from attrs import asdict, evolve, field, frozen
 
+from wavetank.core.interrupts.signals import defer_interrupts
 from wavetank.core.runs.step_failures import hang_watchdog
-from wavetank.core.support.interrupts import defer_interrupts
 from wavetank.model.interface import Action
 from wavetank.search.explore.search.checkpoint import Checkpoint
 from wavetank.search.explore.search.parent_log import Frontier, ParentLog

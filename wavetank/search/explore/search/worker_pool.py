@@ -12,9 +12,9 @@ from contextlib import suppress
 from multiprocessing.connection import Connection
 from typing import Any
 
+from wavetank.core.platforms import require_posix
+from wavetank.core.processes.forking import become_worker
 from wavetank.core.runs.step_failures import hang_watchdog
-from wavetank.core.support.forking import become_worker
-from wavetank.core.support.platforms import require_posix
 from wavetank.search.explore.search.worker import Worker
 
 

@@ -15,7 +15,7 @@ from http.server import ThreadingHTTPServer
 from threading import Lock
 from typing import Any
 
-from wavetank.core.support.http_handler import QuietRequestHandler
+from wavetank.core.servers.http_handler import QuietRequestHandler
 from wavetank.selftest.conformance.cluster.fault_gate import VERB_BY_HTTP_METHOD, FaultGate
 from wavetank.selftest.conformance.kubernetes.record.real_server import (
     KIND_BY_PLURAL,

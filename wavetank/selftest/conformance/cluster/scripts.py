@@ -31,7 +31,7 @@ taken after 9.5 s, so timers should expire around the fourth second. The moves a
   off, so refuse only a few times, or touch the object after ``allow``.
 - ``skip_comparison``: do not compare after this round, for controllers that poll.
 
-A macro hides a word of the same name. ``core/support/script_words.py`` has the words' synonyms.
+A macro hides a word of the same name. ``core/script_words.py`` has the words' synonyms.
 
 Placeholders are ``NOW``, ``NOW-600`` and ``NOW+3`` (seconds from the start of the round), ``STORY``
 (the scenario's name, which should prefix nodes and volumes), ``ROUND``, ``PLACE`` (the object's
@@ -50,8 +50,8 @@ from typing import Any
 
 import yaml
 
-from wavetank.core.support.errors import BadInput, errors_at, truncate_name
-from wavetank.core.support.script_words import Notation, stored_word, unknown_command_hint
+from wavetank.core.errors import BadInput, errors_at, truncate_name
+from wavetank.core.script_words import Notation, stored_word, unknown_command_hint
 from wavetank.model.api.kind_table import KINDS
 from wavetank.selftest.conformance.cluster.fault_gate import GATE_COMMANDS, VERB_BY_HTTP_METHOD
 from wavetank.selftest.conformance.cluster.replay import OPTIONAL_CONTROLLERS

@@ -12,7 +12,7 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.core.support.script_words import Notation, stored_command, stored_word
+from wavetank.core.script_words import Notation, stored_command, stored_word
 from wavetank.core.variants.random_yaml import load_yaml_with_choices, resolve_choices
 from wavetank.model.api.times import format_time
 from wavetank.selftest.conformance.cluster.fault_gate import GATE_COMMANDS

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from wavetank.core.support.errors import BadInput, short_repr
+from wavetank.core.errors import BadInput, short_repr
 from wavetank.model.program import ProgramError
 from wavetank.selftest.conformance.controllers.decision import (
     DecisionCase,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, TypeVar
 
-from wavetank.core.support.errors import errors_at
+from wavetank.core.errors import errors_at
 from wavetank.model.api.codec import Undecodable, decode
 
 T = TypeVar("T")

@@ -12,7 +12,7 @@ from typing import Any, get_args
 
 from attrs import frozen
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.core.traces.codec import from_json_data, to_json_data
 from wavetank.model.etcd import auth_requests
 from wavetank.model.etcd.requests import Reply

@@ -29,7 +29,7 @@ from attrs import frozen
 from wavetank.core.defects.bank import put_back
 from wavetank.core.defects.defect import Defect, Replacement
 from wavetank.core.defects.etcd.e13_watch_at_compact_revision import DEFECT as E13
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.model.etcd.alarms import alarm_reply, quota_cost, txn_branch_quota_cost
 from wavetank.model.etcd.auth import ROOT_ROLE, reported_role_permissions
 from wavetank.model.etcd.auth_requests import AuthRequest, AuthStatus

@@ -14,7 +14,7 @@ from typing import Any
 from attrs import NOTHING, evolve, fields
 from hypothesis import strategies as st
 
-from wavetank.core.support.chunks import halvings
+from wavetank.core.algorithms.chunks import halvings
 from wavetank.model.etcd.lease_requests import (
     LeaseGrant,
     LeaseKeepAlive,

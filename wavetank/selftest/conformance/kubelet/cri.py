@@ -19,7 +19,7 @@ from google.protobuf.descriptor_pool import DescriptorPool
 from google.protobuf.json_format import MessageToDict, ParseDict
 from google.protobuf.message_factory import GetMessageClass
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 
 _DESCRIPTOR_START = b"\n8staging/src/k8s.io/cri-api/pkg/apis/runtime/v1/api.proto\x12"
 _DESCRIPTOR_END = b"b\x06proto3"

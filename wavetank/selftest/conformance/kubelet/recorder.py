@@ -20,7 +20,7 @@ from tempfile import TemporaryDirectory
 from threading import Thread
 from typing import Any
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.programs.processes.launcher import Process
 from wavetank.selftest.conformance.kubelet.cri import read_service_descriptors, serve_cri
 from wavetank.selftest.conformance.kubelet.real_node import (

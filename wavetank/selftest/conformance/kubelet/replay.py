@@ -8,7 +8,7 @@ from functools import cache
 from typing import Any
 
 from wavetank.core.extensions import invariants_for
-from wavetank.core.support.discovery import subcomponent_of
+from wavetank.core.modules.discovery import subcomponent_of
 from wavetank.invariants.checker import Checker
 from wavetank.model.api.codec import decode
 from wavetank.model.api.meta import ObjectMeta

@@ -19,8 +19,8 @@ from typing import Any
 
 import yaml
 
-from wavetank.core.support.errors import BadInput, errors_at, short_repr
-from wavetank.core.support.script_words import Notation, stored_command, unknown_command_hint
+from wavetank.core.errors import BadInput, errors_at, short_repr
+from wavetank.core.script_words import Notation, stored_command, unknown_command_hint
 from wavetank.manifests.behaviours import BYTE_FIELDS
 from wavetank.model.api.coordination import NODE_LEASE_NAMESPACE
 from wavetank.model.api.kind_table import KINDS

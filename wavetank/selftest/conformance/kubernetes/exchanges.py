@@ -13,8 +13,8 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.core.defects.bank import defect_named, put_back
+from wavetank.core.errors import BadInput
 from wavetank.core.models import model_named
-from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.trace_file import read_trace
 from wavetank.model.api.json_mapping import thaw
 from wavetank.model.apiserver.http import HttpRequest, is_watch

@@ -9,7 +9,7 @@ from http.client import HTTPConnection, HTTPResponse
 from typing import Any
 from urllib.parse import urlsplit
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.model.api.json_mapping import freeze
 from wavetank.model.apiserver.http import HttpRequest, HttpResponse
 from wavetank.model.apiserver.release import CURRENT_RELEASE, Release

@@ -18,7 +18,7 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.core.support.errors import errors_at
+from wavetank.core.errors import errors_at
 from wavetank.model.apiserver.admission.config import plugins
 from wavetank.selftest.conformance.json_fields import JsonField
 from wavetank.selftest.conformance.json_lines import read_json_lines

@@ -18,7 +18,7 @@ from urllib.parse import urlencode
 
 from attrs import frozen
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.structural.cel_rules import load_cel_evaluator
 from wavetank.model.apiserver.admission.config import Admission

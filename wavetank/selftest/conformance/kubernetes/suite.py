@@ -7,8 +7,8 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from wavetank.core.support.errors import require_known
-from wavetank.core.support.extras import require_package
+from wavetank.core.errors import require_known
+from wavetank.core.modules.extras import require_package
 from wavetank.invariants.plurals import format_count
 from wavetank.model.apiserver.release import RELEASES, V1_20, Release
 from wavetank.selftest.conformance.kubernetes.recording import RequestSequence, read_recording

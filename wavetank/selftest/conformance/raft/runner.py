@@ -11,7 +11,7 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.selftest.conformance.raft.confchange_script import ConfChangeInterpreter
 from wavetank.selftest.conformance.raft.interaction import InteractionEnv
 from wavetank.selftest.conformance.raft.quorum_script import run_quorum_command

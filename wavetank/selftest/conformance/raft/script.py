@@ -14,8 +14,8 @@ from pathlib import Path
 
 from attrs import frozen
 
-from wavetank.core.support.errors import BadInput, errors_at
-from wavetank.core.support.input_files import read_text
+from wavetank.core.errors import BadInput, errors_at
+from wavetank.core.files.input_files import read_text
 from wavetank.model.semantic_types import MemberId
 from wavetank.selftest.conformance.raft.directive import Argument, parse_directive
 from wavetank.selftest.conformance.raft.go_text import ParseError, parse_int

@@ -12,8 +12,8 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
 
-from wavetank.core.support.errors import BadInput, errors_at
-from wavetank.core.support.input_files import read_text
+from wavetank.core.errors import BadInput, errors_at
+from wavetank.core.files.input_files import read_text
 from wavetank.model.api.causes import describe_json_value
 from wavetank.model.semantic_types import Index, MemberId, Term
 from wavetank.selftest.conformance.json_fields import JsonField

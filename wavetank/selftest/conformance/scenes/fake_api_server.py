@@ -11,7 +11,7 @@ from threading import Condition
 from typing import Any
 from urllib.parse import unquote
 
-from wavetank.core.support.http_handler import QuietRequestHandler
+from wavetank.core.servers.http_handler import QuietRequestHandler
 from wavetank.model.api.kind_table import KINDS
 from wavetank.selftest.conformance.kubernetes.record.real_server import KIND_BY_PLURAL
 from wavetank.selftest.conformance.scenes.metrics import LIST_KIND_BY_METRICS_API, metric_items

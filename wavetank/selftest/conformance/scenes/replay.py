@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from difflib import unified_diff
 from typing import Any
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.manifests.scheduler_config import parse_scheduler_config
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.object_codec import decode_object, encode_object

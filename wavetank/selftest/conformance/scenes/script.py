@@ -14,7 +14,7 @@ The objects of the first line exist before the program starts. Further moves:
 - ``hold KIND``, ``release KIND``: events of that kind are withheld, then delivered.
 - ``jump N``: N seconds pass. ``next N``: at most N seconds pass, until the program acts.
 
-A recording has its lines and moves in the synonyms of ``core/support/script_words.py``.
+A recording has its lines and moves in the synonyms of ``core/script_words.py``.
 
 The model may omit a read, or a write that changes nothing. An autoscaler's scene starts at its
 first sync, which the real controller runs 15 s later than the model.
@@ -31,8 +31,8 @@ from typing import Any
 
 import yaml
 
-from wavetank.core.support.errors import BadInput, short_repr
-from wavetank.core.support.script_words import (
+from wavetank.core.errors import BadInput, short_repr
+from wavetank.core.script_words import (
     Notation,
     stored_command,
     stored_word,

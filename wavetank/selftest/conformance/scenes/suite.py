@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
 
-from wavetank.core.support.errors import BadInput, truncate_name
+from wavetank.core.errors import BadInput, truncate_name
 from wavetank.selftest.conformance.result import ScenarioResult
 from wavetank.selftest.conformance.scenes.replay import first_difference
 from wavetank.selftest.conformance.scenes.script import read_scenes

@@ -12,7 +12,7 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod

@@ -13,7 +13,7 @@ from pathlib import Path
 from random import Random
 from typing import Any
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.core.variants.random_yaml import load_yaml_with_choices, resolve_choices
 from wavetank.model.apiserver.patch import MERGE_PATCH
 from wavetank.programs.processes.launcher import Process

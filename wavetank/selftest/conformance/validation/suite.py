@@ -15,7 +15,7 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.core.support.errors import BadInput, short_repr
+from wavetank.core.errors import BadInput, short_repr
 from wavetank.manifests.read import read_manifests_text
 from wavetank.model.api.structural.cel_rules import load_cel_evaluator
 from wavetank.model.apiserver.admission.config import Admission

@@ -5,8 +5,8 @@ from __future__ import annotations
 from functools import partial
 from typing import Any
 
+from wavetank.core.errors import BadInput
 from wavetank.core.runs.run import Run
-from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.objects_read import BLOCKED_DRAIN, report_failed_call
 from wavetank.manifests.behaviours import describe_invalid_annotations
 from wavetank.manifests.inventory.cascades import check_annotations, declared_needs

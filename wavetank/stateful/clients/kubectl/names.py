@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from wavetank.core.support.errors import BadInput, did_you_mean, require_known
+from wavetank.core.errors import BadInput, did_you_mean, require_known
 from wavetank.model.api.kind_names import built_in_kind_for, unknown_kind_error
 from wavetank.model.api.kinds import kind_by_name
 from wavetank.model.api.meta import KubeObject, key_of

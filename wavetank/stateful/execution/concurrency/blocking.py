@@ -16,8 +16,8 @@ from pathlib import Path
 from traceback import walk_stack
 from typing import NoReturn
 
-from wavetank.core.support.deadlines import timer
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
+from wavetank.core.interrupts.deadlines import timer
 from wavetank.stateful.support.call_sites import SourceLine
 
 TICK_SECONDS = 0.25

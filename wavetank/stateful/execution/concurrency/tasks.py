@@ -13,7 +13,7 @@ from types import CoroutineType, FrameType, GeneratorType
 
 from attrs import define
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.stateful.execution.unwinding import Unwind
 from wavetank.stateful.support.call_sites import SourceLine
 from wavetank.stateful.support.overhead import call_in_large_stack_chunk

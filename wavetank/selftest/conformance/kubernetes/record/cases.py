@@ -34,7 +34,7 @@ Within a step:
 Times in 2019 are compared exactly, and a ``deletionTimestamp`` in whole hours. A replay with
 ``--http`` cannot suspend a handler, hold the caches, compact or keep a watch open.
 
-A recording has the synonyms of ``core/support/script_words.py``. There, ``HOLD`` in capitals is
+A recording has the synonyms of ``core/script_words.py``. There, ``HOLD`` in capitals is
 ``suspend_handler``, and not ``hold``.
 """
 
@@ -52,8 +52,8 @@ from typing import Any
 import yaml
 from attrs import frozen
 
-from wavetank.core.support.errors import BadInput, short_repr
-from wavetank.core.support.script_words import Notation, stored_command, unknown_command_hint
+from wavetank.core.errors import BadInput, short_repr
+from wavetank.core.script_words import Notation, stored_command, unknown_command_hint
 from wavetank.manifests.fixes.edits import value_at_path
 from wavetank.model.api.name_formats import dns_label_error
 from wavetank.selftest.conformance.kubernetes.record.client import strip_server_fields

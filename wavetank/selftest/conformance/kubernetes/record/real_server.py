@@ -25,7 +25,7 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.core.support.errors import BadInput, truncate_name
+from wavetank.core.errors import BadInput, truncate_name
 from wavetank.model.api.kind_table import KINDS
 from wavetank.model.apiserver.admission.config import ALL_ORDERED_PLUGINS
 from wavetank.model.apiserver.range_allocator import SERVICE_CIDRS

@@ -12,7 +12,7 @@ from http.server import ThreadingHTTPServer
 from pathlib import Path
 from typing import Any
 
-from wavetank.core.support.http_handler import QuietRequestHandler
+from wavetank.core.servers.http_handler import QuietRequestHandler
 from wavetank.model.api.json_mapping import freeze, thaw
 from wavetank.model.apiserver.admission.simulated_webhooks import NoResponse
 from wavetank.selftest.conformance.kubernetes.record.real_server import (

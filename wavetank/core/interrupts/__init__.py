@@ -1,0 +1,1 @@
+"""Ending work early: Ctrl-C, other signals, and deadlines."""

@@ -1,0 +1,1 @@
+"""This process and its children: forking, cleaning up, and the garbage collector."""

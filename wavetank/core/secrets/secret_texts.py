@@ -1,0 +1,202 @@
+"""Literal passwords and the copies of Secrets' values, and their removal from what is written.
+
+Objects are read and simulated with their real values, so hiding a value changes no verdict. The
+reader of manifests registers the values here, for the whole process: any output may quote any
+input. The pytest plugin imports this in every run, so it must not import the simulator.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from base64 import b64encode
+from collections.abc import Callable, Collection, Iterator, Mapping
+from typing import Any
+from urllib.parse import quote, quote_plus
+
+from wavetank.core.secrets.passwords import (
+    CREDENTIAL_KEY,
+    decode_base64,
+    passwords_in,
+    replace_passwords,
+)
+from wavetank.core.secrets.secret_annotations import LABEL_FIELDS, MIN_SEARCHED_LENGTH, REDACTED
+
+BASE64 = re.compile(r"[A-Za-z0-9+/]{8,}={0,2}")
+ORDINARY_WORD = re.compile(r"[A-Za-z][a-z]{,11}")
+_NAME_FIELD = re.compile(r"(?i)(?:name|namespace|image|secret|ref)$|^key$")
+_LINE_START = re.compile(r"\n\s+")
+_ELLIPSIS = re.compile(r"( ?\.\.\.|…)")
+_PLACEHOLDER = re.compile(rf"{REDACTED}(?:_\d+)?")
+_AFTER_FIELD_PATH = re.compile(rf"(?i)(?:]\.value|\.(?:args|command)\[\d+]|\.{CREDENTIAL_KEY}) .*")
+"""Matches the rest of a line such as ``env[0].value is 'a' instead of 'b'``."""
+_QUOTED_VALUE = re.compile(r"""(?<= ['"])[^'"]+(?=['"])""")
+
+_IDENTIFYING_KEYS = ("stable_id", "trigger")
+"""Their values must match an acceptance. They name a port, a field or a host, and no credential."""
+
+HIDDEN_IN_TRACES: dict[str, str] = {}
+"""The value that each spelling stands for."""
+
+HIDDEN_IN_MESSAGES: dict[str, str] = {}
+"""The same without words such as ``rollout``, which messages use in their own sense."""
+
+LITERAL_PASSWORDS: set[str] = set()
+"""The spellings of all literal passwords. Even a short one is hidden after its setting's name."""
+
+PUBLIC_TERMS = {
+    *("violated", "undecided", "survives", "outage", "rollout"),
+    *("wavetank replay", "wavetank show", "traces/"),
+}
+"""Verdicts and commands, which stay whole in messages. ``check`` adds the ids of its findings."""
+
+
+def register_passwords(data: Any) -> None:
+    """Keep the literal passwords in JSON data out of all output.
+
+    One that is short, a word, or part of a name is not searched for, as that would garble reports.
+    """
+    passwords = set(passwords_in(data)) - LITERAL_PASSWORDS
+    names = "\n".join(_names_in(data)) if passwords else ""
+    for password in sorted(passwords):
+        spellings = dict.fromkeys(spellings_of(password), password)
+        LITERAL_PASSWORDS.update((password, *spellings))
+        is_name = all(each in names for each in password.split("/"))
+        is_long = len(password) >= MIN_SEARCHED_LENGTH
+        if is_long and not (is_name or ORDINARY_WORD.fullmatch(password)):
+            HIDDEN_IN_TRACES.update(spellings)
+            HIDDEN_IN_MESSAGES.update(spellings)
+
+
+def _names_in(data: Any, field: str = "") -> Iterator[str]:
+    """Yield the keys, labels, images and names of objects in JSON data."""
+    if isinstance(data, dict):
+        for key, each in data.items():
+            yield str(key)
+            if key != "data":
+                yield from _names_in(each, "name" if field in LABEL_FIELDS else str(key))
+    elif isinstance(data, list):
+        for each in data:
+            yield from _names_in(each, field)
+    elif _NAME_FIELD.search(field) and not passwords_in({field: data}):
+        yield str(data)
+
+
+def _hide_literal_passwords(text: str) -> str:
+    if not LITERAL_PASSWORDS:
+        return text
+
+    def hide_quoted(found: re.Match[str]) -> str:
+        return REDACTED if found[0] in LITERAL_PASSWORDS else found[0]
+
+    text = _AFTER_FIELD_PATH.sub(lambda rest: _QUOTED_VALUE.sub(hide_quoted, rest[0]), text)
+    return replace_passwords(text, lambda each: REDACTED if each in LITERAL_PASSWORDS else None)
+
+
+def replace_values(
+    text: str, spellings: Mapping[str, str], placeholder: Callable[[str], str | None]
+) -> str:
+    """Replace each spelling, also inside base64. A value without a placeholder stays."""
+
+    def replace_plain(plain: str) -> str:
+        found = sorted(filter(unindented(plain).__contains__, spellings), key=len, reverse=True)
+        placeholders = {each: new for each in found if (new := placeholder(spellings[each]))}
+        if not placeholders:
+            return plain
+        pattern = "|".join(r"\n\s*".join(map(re.escape, e.split("\n"))) for e in placeholders)
+        return re.sub(pattern, lambda each: placeholders[unindented(each[0])], plain)
+
+    def replace_encoded(found: re.Match[str]) -> str:
+        decoded = decode_base64(found[0])
+        hidden = decoded and replace_plain(decoded)
+        return found[0] if hidden == decoded else b64encode(hidden.encode()).decode()
+
+    if not spellings or len(text) < MIN_SEARCHED_LENGTH:
+        return text
+    return replace_plain(BASE64.sub(replace_encoded, text))
+
+
+def hide_in_message(text: str) -> str:
+    """Return a text without the values, even if it quotes only the start or end of one.
+
+    A value that has been wrapped or escaped is not found, so code that does so calls this first.
+    """
+    if not HIDDEN_IN_MESSAGES:
+        return _hide_literal_passwords(text)
+    spellings = HIDDEN_IN_MESSAGES | {each: each for each in PUBLIC_TERMS if each in text}
+    hidden = replace_values(text, spellings, lambda e: e if e in PUBLIC_TERMS else REDACTED)
+    parts = _ELLIPSIS.split(hidden)
+    for index in range(1, len(parts), 2):
+        parts[index - 1] = _hide_start_of_value(parts[index - 1])
+        parts[index + 1] = _hide_end_of_value(parts[index + 1])
+    return _hide_literal_passwords("".join(parts))
+
+
+def _hide_start_of_value(text: str) -> str:
+    for start in range(text.rfind("\n") + 1, len(text) - MIN_SEARCHED_LENGTH + 1):
+        end = text[start:]
+        if any(each.startswith(end) for each in HIDDEN_IN_MESSAGES):
+            return text[:start] + REDACTED
+    return text
+
+
+def _hide_end_of_value(text: str) -> str:
+    for stop in range(len(text.partition("\n")[0]), MIN_SEARCHED_LENGTH - 1, -1):
+        start = text[:stop]
+        if any(each.endswith(start) for each in HIDDEN_IN_MESSAGES):
+            return REDACTED + text[stop:]
+    return text
+
+
+def may_stand_for(saved: str, real: str) -> bool:
+    """Return whether two texts are equal, apart from the placeholders in the first."""
+    first, *others = map(re.escape, _PLACEHOLDER.split(saved))
+    # Atomic groups, or the time for a text that differs would be exponential.
+    middle = "".join(f"(?>.+?{each})" for each in others[:-1])
+    pattern = f"{first}{middle}.+{others[-1]}" if others else first
+    return bool(re.fullmatch(pattern, real, re.DOTALL))
+
+
+def original_among(saved: Any, candidates: Collection[Any]) -> Any:
+    """Return the candidate that has values where ``saved`` has placeholders, or else ``saved``."""
+    text = repr(saved) if (HIDDEN_IN_TRACES or LITERAL_PASSWORDS) and candidates else ""
+    if not any(REDACTED in each for each in (text, *map(decode_base64, BASE64.findall(text)))):
+        return saved
+    for each in candidates:
+        real = repr(each)
+        hidden = _hide_literal_passwords(replace_values(real, HIDDEN_IN_TRACES, lambda e: REDACTED))
+        if hidden != real and (hidden == text or may_stand_for(text, real)):
+            return each
+    return saved
+
+
+def format_json(data: Any, **options: Any) -> str:
+    """Like ``json.dumps``, but without the values in the strings of a report."""
+    has_values = HIDDEN_IN_MESSAGES or LITERAL_PASSWORDS
+    return json.dumps(_hide_in_strings(data) if has_values else data, **options)
+
+
+def _hide_in_strings(data: Any) -> Any:
+    if isinstance(data, dict):
+        return {
+            key: each if key in _IDENTIFYING_KEYS else _hide_in_strings(each)
+            for key, each in data.items()
+        }
+    if isinstance(data, list | tuple):
+        return list(map(_hide_in_strings, data))
+    return hide_in_message(data) if isinstance(data, str) else data
+
+
+def spellings_of(text: str) -> Iterator[str]:
+    """Yield a text as YAML, JSON, a URL and base64 may spell it."""
+    data = text.encode(errors="replace")
+    lines = unindented(text)
+    escaped = json.dumps(text)[1:-1]
+    yield from (lines, escaped, repr(text)[1:-1], lines.replace("'", "''"))
+    yield json.dumps(escaped)[1:-1]  # the summary of a patch quotes a JSON document as a string
+    yield from (quote(data, safe=""), quote_plus(data), b64encode(data).decode().rstrip("="))
+
+
+def unindented(text: str) -> str:
+    """Return a text without the indentation that a block scalar may add."""
+    return _LINE_START.sub("\n", text)

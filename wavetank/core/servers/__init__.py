@@ -1,0 +1,1 @@
+"""What wavetank's servers on the loopback share."""

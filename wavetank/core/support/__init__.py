@@ -1,1 +1,0 @@
-"""Shared infrastructure: errors, deadlines, interrupts and bundled files."""
