@@ -33,7 +33,7 @@ from wavetank.cli import GC_THRESHOLD, main
 from wavetank.core.runs.run import rebuild_initial_states
 from wavetank.core.runs.step_failures import record_progress
 from wavetank.invariants.feasibility.deadline import WorkLimit, start_deadline
-from wavetank.stateful.support.overhead import call_in_large_stack_chunk
+from wavetank.stateful.hypothesis_api.overhead import call_in_large_stack_chunk
 
 gc.set_threshold(GC_THRESHOLD)  # as in a command
 request_long_time_slices()

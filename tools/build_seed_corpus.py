@@ -53,7 +53,7 @@ from wavetank.search.scenarios.seed_corpus import (
     format_scenarios,
     seed_tiers,
 )
-from wavetank.stateful.support.overhead import reduced_gc_frequency
+from wavetank.stateful.hypothesis_api.overhead import reduced_gc_frequency
 
 T = TypeVar("T")
 

@@ -19,7 +19,7 @@ from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.search.scenarios.search import ScenarioOutcome, ScenarioSearch
 from wavetank.search.scenarios.seed_corpus import Scenario, seed_tiers
-from wavetank.stateful.support.overhead import reduced_gc_frequency
+from wavetank.stateful.hypothesis_api.overhead import reduced_gc_frequency
 
 
 def checked_search() -> ScenarioSearch:

@@ -15,7 +15,10 @@ from benchmarks.oracle.brute_force import (
 )
 from benchmarks.oracle.claims import MARGINS, SAMPLES, Claim
 from benchmarks.oracle.sampler import HEAL
-from wavetank.stateful.support.overhead import call_in_large_stack_chunk, reduced_gc_frequency
+from wavetank.stateful.hypothesis_api.overhead import (
+    call_in_large_stack_chunk,
+    reduced_gc_frequency,
+)
 
 _DEADLINE_CLAIMS = {
     WRITES: "    claim = writes_succeed(within={})",

@@ -14,7 +14,7 @@ from wavetank.cli import main
 from wavetank.core.errors import BadInput
 from wavetank.stateful import KubeMachine, ReadOptions
 from wavetank.stateful.options.setup import load_machine_setup
-from wavetank.stateful.support.pass_warnings import causes_of
+from wavetank.stateful.pass_warnings import causes_of
 
 pytestmark = pytest.mark.slow
 

@@ -13,7 +13,7 @@ from wavetank.core.models import model_named
 from wavetank.model.cluster.containers import Overload
 from wavetank.stateful import KubeMachine, requests_succeed
 from wavetank.stateful.options.setup import load_machine_setup
-from wavetank.stateful.support.pass_warnings import causes_of
+from wavetank.stateful.pass_warnings import causes_of
 
 SLOW = {"startup": 20, "shutdown": 7}
 INSTANT = {"startup": 0, "shutdown": 0}

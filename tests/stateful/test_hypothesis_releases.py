@@ -8,7 +8,7 @@ from hypothesis.stateful import Bundle, RuleBasedStateMachine, consumes, initial
 from wavetank import BadInput
 from wavetank.search.hunts.request import HuntRequest
 from wavetank.stateful import KubeMachine, ModelMachine, RaftMachine
-from wavetank.stateful.support.hypothesis_overrides import OVERRIDDEN_METHODS
+from wavetank.stateful.hypothesis_api.overrides import OVERRIDDEN_METHODS
 
 MANIFEST = """
 apiVersion: apps/v1

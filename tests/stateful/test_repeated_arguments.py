@@ -14,8 +14,8 @@ from wavetank.core.traces.replay import replay
 from wavetank.core.traces.trace_file import dump_trace, load_trace
 from wavetank.stateful import EtcdMachine, KubeMachine, procedure
 from wavetank.stateful.execution.scripts import InvalidScript, MachineScript, RuleInvocation
-from wavetank.stateful.support.draws import Draw, ResultId
-from wavetank.stateful.support.hypothesis_context import run_in_hypothesis_test
+from wavetank.stateful.hypothesis_api.contexts import run_in_hypothesis_test
+from wavetank.stateful.hypothesis_api.draws import Draw, ResultId
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("no_shipped_traces", "no_margins")]
 

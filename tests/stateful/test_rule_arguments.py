@@ -16,7 +16,7 @@ import attrs
 import pytest
 
 from wavetank.model.cluster.failures import CrashNode
-from wavetank.stateful.support.draws import DrawnValues
+from wavetank.stateful.hypothesis_api.draws import DrawnValues
 from wavetank.stateful.traces.rule_arguments import (
     UnusableArguments,
     dump_arguments,

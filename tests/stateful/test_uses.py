@@ -25,16 +25,16 @@ from wavetank.stateful import (
     writes_succeed,
 )
 from wavetank.stateful.execution.script_replay import new_machine_of_class
+from wavetank.stateful.hypothesis_api.contexts import run_in_hypothesis_test
+from wavetank.stateful.pass_warnings import restart_causes
 from wavetank.stateful.passes.statistics import pop_totals
 from wavetank.stateful.phases.claim_state import ClaimState
 from wavetank.stateful.phases.context import MachineTest, running
 from wavetank.stateful.phases.remote_timelines import RemoteTest
 from wavetank.stateful.phases.timelines import MachineClient
 from wavetank.stateful.runner import run_machine_test
-from wavetank.stateful.support.hypothesis_context import run_in_hypothesis_test
-from wavetank.stateful.support.pass_warnings import restart_causes
-from wavetank.stateful.support.uses import ANY_READ, NO_USE, Use
 from wavetank.stateful.traces.machine_replay import script_from_trace
+from wavetank.stateful.uses import ANY_READ, NO_USE, Use
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("no_margins")]
 

@@ -33,7 +33,7 @@ from wavetank.engine.cpu_limit import CpuLimit, cpu_limit
 from wavetank.model.identity_cache import memoize_last_call
 from wavetank.search.timelines.search import TimelineSearch
 from wavetank.stateful import KubeMachine
-from wavetank.stateful.support.side_effects import SharedState
+from wavetank.stateful.user_code.side_effects import SharedState
 from wavetank.stateful.workers.forks import why_not_fork
 
 

@@ -23,7 +23,7 @@ from wavetank.stateful import ClusterMachine, ModelMachine
 from wavetank.stateful.execution.scripts import is_test_failure
 from wavetank.stateful.options.reading import reading_as
 from wavetank.stateful.phases.fixes import find_fix
-from wavetank.stateful.support.snapshots import copy_containers
+from wavetank.stateful.user_code.snapshots import copy_containers
 
 _FIXTURE = "tank_simulation"
 

@@ -43,7 +43,8 @@ SCENARIOS = AddOn(
         stateful.options.generated_clusters stateful.options.screening
     """,
     uses=f"""
-        {_FOUNDATION} search.causes search.shrinker search.walks stateful.options stateful.support
+        {_FOUNDATION} search.causes search.shrinker search.walks stateful.options
+        stateful.hypothesis_api
     """,
     offers={
         "core.conditions.recording": (

@@ -33,6 +33,6 @@ from .machines import RaftMachine as RaftMachine
 from .machines import RunbookMachine as RunbookMachine
 from .options.behaviours import UnusedBehaviourWarning as UnusedBehaviourWarning
 from .options.read_options import ReadOptions as ReadOptions
+from .pass_warnings import WeakPassWarning as WeakPassWarning
 from .procedures import atomic as atomic
 from .procedures import procedure as procedure
-from .support.pass_warnings import WeakPassWarning as WeakPassWarning

@@ -16,15 +16,15 @@ from wavetank.core.traces.objects_read import FAILED_WAIT, report_failed_call
 from wavetank.stateful.execution.concurrency.scheduler import BackgroundTask
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.execution.recovery import converge
-from wavetank.stateful.support.pass_warnings import (
+from wavetank.stateful.pass_warnings import (
     holds,
     is_plain_test,
     note_call,
     warn_if_test_passes,
 )
-from wavetank.stateful.support.seconds import is_duration, rounded_up
-from wavetank.stateful.support.user_source import is_result_used, users_frame
-from wavetank.stateful.support.uses import Use
+from wavetank.stateful.runtime.seconds import is_duration, rounded_up
+from wavetank.stateful.user_code.user_source import is_result_used, users_frame
+from wavetank.stateful.uses import Use
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine

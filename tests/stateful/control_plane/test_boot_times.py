@@ -6,7 +6,7 @@ from tests.stateful.apps import cause_of, counterexample, run_test
 from wavetank import Action, ControlPlaneConfig, CrashHost, add_rule, fault_rule, frozen
 from wavetank.stateful import FullMachine, procedure, writes_succeed
 from wavetank.stateful.options.setup import load_machine_setup
-from wavetank.stateful.support.uses import NO_USE, Use, Uses
+from wavetank.stateful.uses import NO_USE, Use, Uses
 
 pytestmark = pytest.mark.slow
 

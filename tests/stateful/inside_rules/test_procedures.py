@@ -16,7 +16,7 @@ from wavetank.core.traces.trace_file import dump_trace, load_trace
 from wavetank.stateful import FullMachine, WeakPassWarning, procedure
 from wavetank.stateful.execution.endless_loops import LoopDetector
 from wavetank.stateful.options.rule_options import RuleOptions
-from wavetank.stateful.support.call_sites import CallName
+from wavetank.stateful.user_code.call_sites import CallName
 
 slow = pytest.mark.slow
 

@@ -12,8 +12,8 @@ from wavetank.core.traces.places import Injection, Interruption, Place, When
 from wavetank.stateful import FullMachine, procedure, requests_succeed
 from wavetank.stateful.execution.call_records import CallRecord
 from wavetank.stateful.execution.scripts import RuleLog
-from wavetank.stateful.support.call_sites import SourceLine
 from wavetank.stateful.traces.call_list import describe_calls
+from wavetank.stateful.user_code.call_sites import SourceLine
 
 slow = pytest.mark.slow
 

@@ -10,10 +10,10 @@ from tests.docs.output import assert_documented
 from tests.stateful.traffic_apps import app, write
 from wavetank.core.errors import BadInput
 from wavetank.stateful import KubeMachine, requests_succeed
+from wavetank.stateful.pass_warnings import causes_of
 from wavetank.stateful.passes.plain_summary import describe_plain_run
 from wavetank.stateful.passes.statistics import pop_totals
 from wavetank.stateful.runner import run_machine_test
-from wavetank.stateful.support.pass_warnings import causes_of
 
 DB = "Service default/db"
 TIMING = {"startup": 10, "endpoints": 2}

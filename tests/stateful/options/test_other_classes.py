@@ -6,7 +6,7 @@ from wavetank import FullConfig
 from wavetank.core.errors import BadInput
 from wavetank.stateful import EtcdMachine, KubeMachine, RaftMachine, RunbookMachine
 from wavetank.stateful.options.setup import load_machine_setup
-from wavetank.stateful.support.pass_warnings import causes_of
+from wavetank.stateful.pass_warnings import causes_of
 
 
 @pytest.mark.parametrize(

@@ -11,7 +11,7 @@ from tests.stateful.apps import BUDGET, deployment, run_test
 from tests.support.apart import run_pytest_in_fork
 from wavetank.model.cluster.users import Cordon
 from wavetank.stateful import KubeMachine, RaftMachine, WeakPassWarning, requests_succeed
-from wavetank.stateful.support.pass_warnings import warn_if_test_passes
+from wavetank.stateful.pass_warnings import warn_if_test_passes
 
 
 @pytest.mark.slow

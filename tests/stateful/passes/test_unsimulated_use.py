@@ -5,7 +5,7 @@ import pytest
 from tests.stateful.test_complete_cluster import SERVICE, STORAGE, manifest, workload, write
 from wavetank.plugin.simulations import SimulationFactory
 from wavetank.stateful import WeakPassWarning
-from wavetank.stateful.support.pass_warnings import causes_of
+from wavetank.stateful.pass_warnings import causes_of
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("error")]
 

@@ -23,9 +23,9 @@ from wavetank.model.etcd.quiescence import Replicate
 from wavetank.model.raft.group.rules import TimeOut
 from wavetank.stateful import EtcdMachine, FullMachine, atomic, procedure
 from wavetank.stateful.execution.scripts import MachineScript
+from wavetank.stateful.hypothesis_api.contexts import run_in_hypothesis_test
 from wavetank.stateful.passes.statistics import pop_totals
 from wavetank.stateful.runner import run_machine_test
-from wavetank.stateful.support.hypothesis_context import run_in_hypothesis_test
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("no_shipped_traces")]
 

@@ -25,8 +25,8 @@ from wavetank.core.errors import BadInput
 from wavetank.stateful import within_seconds
 from wavetank.stateful.execution.run_arguments import RunArguments
 from wavetank.stateful.execution.scripts import MachineScript
-from wavetank.stateful.support.draws import describe_argument
-from wavetank.stateful.support.strategy_values import example_records, simplest_record
+from wavetank.stateful.hypothesis_api.draws import describe_argument
+from wavetank.stateful.hypothesis_api.strategy_values import example_records, simplest_record
 
 pytestmark = pytest.mark.usefixtures("whole_search")
 

@@ -32,6 +32,7 @@ from wavetank.programs.kubernetes.turns import TurnBasedRealRun
 from wavetank.search.timelines.disturbances import disturbance_rules, possible_disturbances
 from wavetank.search.timelines.timeline import Disturbance, SchedulePoint, Timeline
 from wavetank.stateful.execution.scripts import InvalidScript, MachineFailure
+from wavetank.stateful.hypothesis_api.contexts import run_in_hypothesis_test
 from wavetank.stateful.machines import KubeMachine
 from wavetank.stateful.options.definitions import definitions_of
 from wavetank.stateful.options.machine_setup import with_builtin_invariants
@@ -50,7 +51,6 @@ from wavetank.stateful.phases.real_components import (
     replay_real_trace,
 )
 from wavetank.stateful.phases.timeline_target import MachineTimelineTarget
-from wavetank.stateful.support.hypothesis_context import run_in_hypothesis_test
 from wavetank.stateful.traces.machine_traces import (
     attach_trace,
     failure_evidence,

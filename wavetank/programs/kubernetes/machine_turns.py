@@ -18,6 +18,7 @@ from wavetank.programs.kubernetes.turns import TurnBasedRealRun
 from wavetank.stateful.execution.script_replay import repeat_call_if_enabled
 from wavetank.stateful.execution.scripts import InvalidScript, RuleInvocation
 from wavetank.stateful.execution.step_runners import UncachedStepRunner
+from wavetank.stateful.hypothesis_api.contexts import run_in_hypothesis_test
 from wavetank.stateful.options.machine_setup import MachineSetup
 from wavetank.stateful.phases.real_components import (
     new_machine_instance,
@@ -25,7 +26,6 @@ from wavetank.stateful.phases.real_components import (
     run_and_capture_failure,
     turn_lengths,
 )
-from wavetank.stateful.support.hypothesis_context import run_in_hypothesis_test
 from wavetank.stateful.traces.machine_replay import script_from_trace
 from wavetank.stateful.traces.machine_traces import (
     failure_evidence,

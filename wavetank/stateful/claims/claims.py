@@ -18,9 +18,9 @@ from typing import TYPE_CHECKING, Any
 
 from wavetank.core.errors import BadInput
 from wavetank.core.traces.machines import INSTANCE_CLAIM_PREFIX, ONE_LINE_CLAIM_ATTRIBUTE
-from wavetank.stateful.support.call_sites import SourceLine
-from wavetank.stateful.support.pass_warnings import is_plain_test, warn_if_test_passes
-from wavetank.stateful.support.user_source import (
+from wavetank.stateful.pass_warnings import is_plain_test, warn_if_test_passes
+from wavetank.stateful.user_code.call_sites import SourceLine
+from wavetank.stateful.user_code.user_source import (
     collection_at,
     is_indexed_by_user,
     is_library_class,

@@ -20,7 +20,7 @@ from wavetank.model.cluster.query_reads import (
 )
 from wavetank.search.reduction.reads import WatchedState
 from wavetank.stateful.claims.code_inputs import CodeInputs
-from wavetank.stateful.support.user_source import is_library_class
+from wavetank.stateful.user_code.user_source import is_library_class
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine

@@ -21,8 +21,8 @@ from wavetank.model.cluster.hosts import topology_of
 from wavetank.model.cluster.system_objects import without_system_objects
 from wavetank.model.evolve import evolve
 from wavetank.stateful.execution.execution import Execution
-from wavetank.stateful.support.rule_calls import only_observes, rule_call, rule_calls
-from wavetank.stateful.support.uses import Use
+from wavetank.stateful.runtime.rule_calls import only_observes, rule_call, rule_calls
+from wavetank.stateful.uses import Use
 
 if TYPE_CHECKING:
     from wavetank.model.cluster.cluster import ControlPlane

@@ -57,10 +57,10 @@ from wavetank.model.etcd.ticks import needs_ticks
 from wavetank.model.etcd.watch_stream import WatchCreate, WatchResponse, is_empty_watch_range
 from wavetank.model.semantic_types import MemberId
 from wavetank.stateful.execution.execution import Execution
-from wavetank.stateful.support.call_sites import method_of
-from wavetank.stateful.support.rule_calls import rule_call, rule_calls
-from wavetank.stateful.support.seconds import is_duration
-from wavetank.stateful.support.user_source import users_frame
+from wavetank.stateful.runtime.rule_calls import rule_call, rule_calls
+from wavetank.stateful.runtime.seconds import is_duration
+from wavetank.stateful.user_code.call_sites import method_of
+from wavetank.stateful.user_code.user_source import users_frame
 
 R = TypeVar("R")
 

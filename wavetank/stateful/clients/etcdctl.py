@@ -38,9 +38,9 @@ from wavetank.stateful.clients.hosts import CONTROL_PLANE_ROLE, ETCD_ROLE, Hosts
 from wavetank.stateful.clients.node_operations import checked_count
 from wavetank.stateful.execution.faults import heal_faults, inject_extra_fault
 from wavetank.stateful.execution.operations import take_extra_operation
-from wavetank.stateful.support.pass_warnings import note_call
-from wavetank.stateful.support.rule_calls import rule_calls
-from wavetank.stateful.support.uses import Use
+from wavetank.stateful.pass_warnings import note_call
+from wavetank.stateful.runtime.rule_calls import rule_calls
+from wavetank.stateful.uses import Use
 
 if TYPE_CHECKING:
     from wavetank.model.cluster.cluster import ControlPlane

@@ -24,9 +24,9 @@ from wavetank.model.cluster.host_status import HostStatus, host_status
 from wavetank.model.cluster.hosts import all_hosts, has_hosts, is_removed, topology_of
 from wavetank.stateful.clients.node_operations import checked_count
 from wavetank.stateful.execution.operations import take_extra_operation
-from wavetank.stateful.support.pass_warnings import note_call
-from wavetank.stateful.support.rule_calls import only_observes, rule_calls
-from wavetank.stateful.support.uses import Use
+from wavetank.stateful.pass_warnings import note_call
+from wavetank.stateful.runtime.rule_calls import only_observes, rule_calls
+from wavetank.stateful.uses import Use
 
 if TYPE_CHECKING:
     from wavetank.model.cluster.cluster import ControlPlane

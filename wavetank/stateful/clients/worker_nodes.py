@@ -22,9 +22,9 @@ from wavetank.model.cluster.worker_status import WorkerStatus, worker_status
 from wavetank.model.controllers.topology_hints import CONTROL_PLANE_LABELS
 from wavetank.stateful.clients.node_operations import checked_count
 from wavetank.stateful.execution.operations import take_extra_operation
-from wavetank.stateful.support.pass_warnings import note_call
-from wavetank.stateful.support.rule_calls import only_observes, rule_calls
-from wavetank.stateful.support.uses import Use
+from wavetank.stateful.pass_warnings import note_call
+from wavetank.stateful.runtime.rule_calls import only_observes, rule_calls
+from wavetank.stateful.uses import Use
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable, Iterator
 from attrs import frozen
 
 from wavetank.stateful.differences.history import RunHistory
-from wavetank.stateful.support.pass_warnings import NamedCause
+from wavetank.stateful.pass_warnings import NamedCause
 
 
 @frozen

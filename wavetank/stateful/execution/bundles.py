@@ -12,7 +12,7 @@ from typing import Any
 from hypothesis.stateful import Bundle, MultipleResults, RuleBasedStateMachine
 
 from wavetank.stateful.execution.scripts import CallNotEnabled, RuleInvocation
-from wavetank.stateful.support.draws import ResultId, plain_copy
+from wavetank.stateful.hypothesis_api.draws import ResultId, plain_copy
 
 
 class Bundles:

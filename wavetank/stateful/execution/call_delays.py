@@ -13,7 +13,7 @@ from itertools import pairwise
 from wavetank.core.traces.places import MAX_DELAY_SECONDS, Injection, Interruption, Place, When
 from wavetank.model.evolve import evolve
 from wavetank.stateful.execution.scripts import RuleLog
-from wavetank.stateful.support.call_sites import is_wait
+from wavetank.stateful.user_code.call_sites import is_wait
 
 
 def may_be_late(call: str) -> bool:

@@ -10,7 +10,7 @@ from attrs import define, field, fields, has
 from wavetank.core.traces.places import Injection
 from wavetank.model.apiserver.requests import Response
 from wavetank.stateful.execution.concurrency.call_texts import describe_response
-from wavetank.stateful.support.call_sites import STATE_READ, CallSite, SourceLine, method_of
+from wavetank.stateful.user_code.call_sites import STATE_READ, CallSite, SourceLine, method_of
 
 NOT_RETURNED = "did not return"
 NOTHING_TO_CHANGE = "False (nothing to change)"

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any
 from wavetank.core.secrets.secret_texts import hide_in_message
 from wavetank.model.interface import Action
 from wavetank.stateful.execution.scripts import RuleInvocation, RuleLog
-from wavetank.stateful.support.call_sites import method_of
+from wavetank.stateful.user_code.call_sites import method_of
 
 if TYPE_CHECKING:
     from wavetank.stateful.execution.execution import Execution

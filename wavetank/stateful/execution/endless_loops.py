@@ -15,7 +15,7 @@ from types import FrameType
 
 from wavetank.core.traces.source_tree import source_tree_of
 from wavetank.stateful.options.rule_options import RuleOptions
-from wavetank.stateful.support.call_sites import CallName, CallSite
+from wavetank.stateful.user_code.call_sites import CallName, CallSite
 
 MAX_REPEATS = 1000
 """Most repetitions of one call. With ``within``, only those in one simulated second count."""

@@ -27,9 +27,9 @@ from wavetank.model.interface import Action, Row
 from wavetank.search.reduction.etcd_slice import fits_etcd_slice
 from wavetank.stateful.execution.budgets import allow_extra_fault
 from wavetank.stateful.execution.execution import Execution
-from wavetank.stateful.support.pass_warnings import note_call
-from wavetank.stateful.support.user_source import is_library_class
-from wavetank.stateful.support.uses import Use
+from wavetank.stateful.pass_warnings import note_call
+from wavetank.stateful.user_code.user_source import is_library_class
+from wavetank.stateful.uses import Use
 
 
 def take_action(execution: Execution[Any], action: Action) -> bool:

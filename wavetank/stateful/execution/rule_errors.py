@@ -15,7 +15,7 @@ from wavetank.model.api.condition_status import ConditionTruthError
 from wavetank.stateful.claims.own_invariants import invariant_that_raised
 from wavetank.stateful.execution.concurrency.blocking import BlockedClient
 from wavetank.stateful.execution.scripts import InvalidScript, RuleLog, is_test_failure
-from wavetank.stateful.support.call_sites import describe_error
+from wavetank.stateful.user_code.call_sites import describe_error
 
 if TYPE_CHECKING:
     from wavetank.stateful.execution.execution import Execution

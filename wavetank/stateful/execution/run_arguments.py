@@ -1,7 +1,7 @@
 """Gives the rules of one run their arguments, and records them.
 
 Every run draws its own values from the rule's strategies, as under Hypothesis. A random run takes
-the choices from Hypothesis, and any other run takes them from a record (``support/draws.py``).
+the choices from Hypothesis, and any other run takes them from a record (``hypothesis_api/draws.py``).
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from wavetank.core.secrets.secret_texts import original_among
 from wavetank.model.api.meta import ApiObject, key_of
 from wavetank.stateful.execution.bundles import Bundles
 from wavetank.stateful.execution.scripts import CallNotEnabled, InvalidScript, RuleInvocation
-from wavetank.stateful.support.draws import (
+from wavetank.stateful.hypothesis_api.draws import (
     NO_VALUE,
     Draw,
     DrawnValues,
@@ -31,13 +31,13 @@ from wavetank.stateful.support.draws import (
     is_constant,
     plain_copy,
 )
-from wavetank.stateful.support.recorded_choices import (
+from wavetank.stateful.hypothesis_api.recorded_choices import (
     ChoiceSource,
     RecordingData,
     data_class,
     source_of,
 )
-from wavetank.stateful.support.strategy_values import sampled_from_values
+from wavetank.stateful.hypothesis_api.strategy_values import sampled_from_values
 
 Strategy = st.SearchStrategy[Any]
 

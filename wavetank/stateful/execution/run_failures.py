@@ -21,8 +21,8 @@ from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.execution.run_status import RunPhase
 from wavetank.stateful.execution.scripts import MachineFailure, RuleInvocation
 from wavetank.stateful.execution.unsimulated_use import unsimulated_causes
-from wavetank.stateful.support.draws import describe_arguments
-from wavetank.stateful.support.pass_warnings import is_plain_test
+from wavetank.stateful.hypothesis_api.draws import describe_arguments
+from wavetank.stateful.pass_warnings import is_plain_test
 
 
 def end_timeline(execution: Execution[Any], error: BaseException | None) -> MachineFailure | None:

@@ -32,13 +32,13 @@ from wavetank.stateful.execution.scripts import (
     RuleLog,
     is_test_failure,
 )
-from wavetank.stateful.options.definitions import MachineKind, definitions_of
-from wavetank.stateful.options.machine_options import MachineOptions, read_machine_options
-from wavetank.stateful.support.overhead import reset_hypothesis_targets
-from wavetank.stateful.support.pass_warnings import holds
-from wavetank.stateful.support.strategy_values import (
+from wavetank.stateful.hypothesis_api.overhead import reset_hypothesis_targets
+from wavetank.stateful.hypothesis_api.strategy_values import (
     example_records,
 )
+from wavetank.stateful.options.definitions import MachineKind, definitions_of
+from wavetank.stateful.options.machine_options import MachineOptions, read_machine_options
+from wavetank.stateful.pass_warnings import holds
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine

@@ -17,8 +17,8 @@ from wavetank.stateful.execution.run_status import RunPhase
 from wavetank.stateful.execution.shared_turns import SharedTurns
 from wavetank.stateful.execution.step_runners import RealProgramSchedule
 from wavetank.stateful.options.definitions import MachineKind
-from wavetank.stateful.support.pass_warnings import is_plain_test
-from wavetank.stateful.support.seconds import rounded_up
+from wavetank.stateful.pass_warnings import is_plain_test
+from wavetank.stateful.runtime.seconds import rounded_up
 
 if TYPE_CHECKING:
     from wavetank.core.runs.raft_schedule import RaftSchedule

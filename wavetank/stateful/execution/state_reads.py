@@ -15,7 +15,7 @@ from wavetank.model.evolve import evolve
 from wavetank.stateful.execution.concurrency.call_texts import describe_query
 from wavetank.stateful.execution.unsimulated_use import note_read
 from wavetank.stateful.options.named_parts import names_in_code
-from wavetank.stateful.support.call_sites import STATE_READ
+from wavetank.stateful.user_code.call_sites import STATE_READ
 
 if TYPE_CHECKING:
     from wavetank.stateful.execution.execution import Execution

@@ -18,7 +18,7 @@ from wavetank.manifests.unsimulated import (
 )
 from wavetank.model.api.object_codec import encode_object
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.stateful.support.pass_warnings import Gaps, note_gap
+from wavetank.stateful.pass_warnings import Gaps, note_gap
 
 _KEY_PREFIX = "unsimulated: "
 

@@ -11,9 +11,9 @@ from types import FrameType, TracebackType
 from typing import NoReturn
 
 from wavetank.core.modules.imported_files import is_users_module
-from wavetank.stateful.support.call_sites import SourceLine
-from wavetank.stateful.support.forced_exit import forcing_exit
-from wavetank.stateful.support.user_source import parse_file
+from wavetank.stateful.runtime.forced_exit import forcing_exit
+from wavetank.stateful.user_code.call_sites import SourceLine
+from wavetank.stateful.user_code.user_source import parse_file
 
 MAX_CALLS_WHILE_UNWINDING = 100
 """``finally`` blocks and bounded retries make fewer calls, and then end by themselves."""

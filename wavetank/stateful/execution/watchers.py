@@ -20,7 +20,7 @@ from wavetank.stateful.execution.availability import (
     WorstAvailability,
 )
 from wavetank.stateful.execution.event_objects import EventLog
-from wavetank.stateful.support.uses import Use, Uses
+from wavetank.stateful.uses import Use, Uses
 
 if TYPE_CHECKING:
     from wavetank.model.cluster.cluster import ControlPlane

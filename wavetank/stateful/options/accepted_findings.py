@@ -21,7 +21,7 @@ from wavetank.manifests.confinement import Confinement
 from wavetank.manifests.file_tree import FileTree
 from wavetank.stateful.options.machine_options import MachineOptions
 from wavetank.stateful.options.paths import option_path
-from wavetank.stateful.support.pass_warnings import warn_if_test_passes
+from wavetank.stateful.pass_warnings import warn_if_test_passes
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import MachineClass

@@ -34,9 +34,9 @@ from wavetank.stateful.options.definitions import MachineDefinitions, definition
 from wavetank.stateful.options.machine_options import MachineOptions
 from wavetank.stateful.options.machine_setup import MachineSetup
 from wavetank.stateful.options.relevance import Relevance
-from wavetank.stateful.support.pass_warnings import is_plain_test
-from wavetank.stateful.support.user_source import is_library_class
-from wavetank.stateful.support.uses import ANY_READ, Use, Uses
+from wavetank.stateful.pass_warnings import is_plain_test
+from wavetank.stateful.user_code.user_source import is_library_class
+from wavetank.stateful.uses import ANY_READ, Use, Uses
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import MachineClass

@@ -22,7 +22,7 @@ from wavetank.model.machines.machine import Machine, Sandbox
 from wavetank.search.assumptions.assumptions import may_close
 from wavetank.search.assumptions.durations import ACCEPTS_AFTER_SIGTERM, short_name
 from wavetank.stateful.claims.request_claims import RequestClaim
-from wavetank.stateful.support.pass_warnings import warn_at_test
+from wavetank.stateful.pass_warnings import warn_at_test
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine

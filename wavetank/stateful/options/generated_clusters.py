@@ -30,8 +30,8 @@ from wavetank.search.scenarios.player import ScenarioPlayer
 from wavetank.search.scenarios.search import ScenarioOutcome, ScenarioSearch
 from wavetank.search.scenarios.seed_corpus import Scenario, shipped_seeds
 from wavetank.search.scenarios.shrink import shrink_scenario, simpler_recipes
+from wavetank.stateful.hypothesis_api.contexts import DrawFunction
 from wavetank.stateful.options.machine_setup import MachineSetup
-from wavetank.stateful.support.hypothesis_context import DrawFunction
 
 SEED_START_SHARE = 0.75
 """Fraction of the runs that continue a seed. The others draw a cluster."""

@@ -17,8 +17,8 @@ from wavetank.core.variants.effects import describe_unused_limits
 from wavetank.invariants.invariant import declared_invariants, is_user_declared
 from wavetank.model.interface import Model
 from wavetank.stateful.options.machine_options import MachineOptions
-from wavetank.stateful.support.pass_warnings import is_plain_test, warn_if_test_passes
-from wavetank.stateful.support.user_source import class_definition, is_library_class, parse_file
+from wavetank.stateful.pass_warnings import is_plain_test, warn_if_test_passes
+from wavetank.stateful.user_code.user_source import class_definition, is_library_class, parse_file
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import MachineClass

@@ -21,8 +21,8 @@ from wavetank.manifests.inventory.further_parts import (
 from wavetank.model.api.kind_names import built_in_kind_for
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.stateful.options.watched_system_objects import SYSTEM_PARTS
-from wavetank.stateful.support.pass_warnings import PLAIN_TEST_ATTRIBUTE
-from wavetank.stateful.support.side_effects import SharedState
+from wavetank.stateful.pass_warnings import PLAIN_TEST_ATTRIBUTE
+from wavetank.stateful.user_code.side_effects import SharedState
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import MachineClass

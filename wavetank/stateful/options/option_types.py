@@ -12,8 +12,8 @@ from hypothesis.strategies import SearchStrategy
 
 from wavetank.core.errors import BadInput
 from wavetank.core.modules.imported_files import file_of_module
-from wavetank.stateful.support.pass_warnings import PLAIN_TEST_ATTRIBUTE
-from wavetank.stateful.support.user_source import class_definition, defined_name, users_frame
+from wavetank.stateful.pass_warnings import PLAIN_TEST_ATTRIBUTE
+from wavetank.stateful.user_code.user_source import class_definition, defined_name, users_frame
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import MachineClass

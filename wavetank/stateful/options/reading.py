@@ -17,7 +17,7 @@ from wavetank.manifests.repository.renderer import with_current_cluster
 from wavetank.manifests.target_cluster import current_target_cluster
 from wavetank.stateful.options.machine_options import MachineOptions
 from wavetank.stateful.options.paths import values_files, with_resolved_paths
-from wavetank.stateful.support.pass_warnings import warn_if_test_passes
+from wavetank.stateful.pass_warnings import warn_if_test_passes
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import MachineClass

@@ -1,6 +1,6 @@
 """Decides what a machine's verdict can depend on: the pods, the Leases, hosts and their boots.
 
-Of the user's code, it knows only the uses that the search allows for (``support/uses.py``).
+Of the user's code, it knows only the uses that the search allows for (``stateful/uses.py``).
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.control_plane_config import ControlPlaneConfig
 from wavetank.search.assumptions.leaders import ETCD_LEADER, LEASE_HOLDER, LeaderSpace
 from wavetank.stateful.options.definitions import MachineDefinitions
-from wavetank.stateful.support.uses import Use, Uses
+from wavetank.stateful.uses import Use, Uses
 
 
 class Relevance:

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.webhook_delays import slow_webhooks
-from wavetank.stateful.support.pass_warnings import warn_if_test_passes
+from wavetank.stateful.pass_warnings import warn_if_test_passes
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import MachineClass

@@ -19,7 +19,7 @@ from wavetank.model.assembled.served_cluster import API_SERVICE
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.stateful.options.built_in_invariants import SelectedInvariants
 from wavetank.stateful.options.machine_options import MachineOptions
-from wavetank.stateful.support.side_effects import SharedState
+from wavetank.stateful.user_code.side_effects import SharedState
 
 SYSTEM_PARTS = {
     "Namespace": "undefined Namespaces",

@@ -10,7 +10,7 @@ from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.untyped_fields import nested_object, string_field
 from wavetank.stateful.differences.history import RunHistory
-from wavetank.stateful.support.pass_warnings import Gaps
+from wavetank.stateful.pass_warnings import Gaps
 
 UNMEASURED = "unmeasured "
 """Begins the key of the gap of a metric. The summary has it, because most tests declare no load."""

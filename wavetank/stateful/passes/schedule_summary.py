@@ -15,7 +15,7 @@ from wavetank.invariants.plurals import format_count, join_first
 from wavetank.model.interface import Action
 from wavetank.stateful.execution.concurrency.client_log import ClientLog
 from wavetank.stateful.execution.scripts import RuleInvocation
-from wavetank.stateful.support.draws import describe_argument, describe_arguments
+from wavetank.stateful.hypothesis_api.draws import describe_argument, describe_arguments
 
 MAX_LISTED_VALUES = 6
 

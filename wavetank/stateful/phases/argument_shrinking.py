@@ -15,8 +15,8 @@ from wavetank.stateful.execution.scripts import (
     RuleInvocation,
     ShrinkAttempt,
 )
-from wavetank.stateful.support.draws import DrawnValues
-from wavetank.stateful.support.strategy_values import simplest_record
+from wavetank.stateful.hypothesis_api.draws import DrawnValues
+from wavetank.stateful.hypothesis_api.strategy_values import simplest_record
 
 ScriptEntries = tuple[Action | RuleInvocation, ...]
 

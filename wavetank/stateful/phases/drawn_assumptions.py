@@ -11,7 +11,7 @@ from wavetank.core.algorithms.bisection import first_where
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions, AssumptionSpace
 from wavetank.search.assumptions.drawn_placement import draw_label
-from wavetank.stateful.support.hypothesis_context import DrawFunction
+from wavetank.stateful.hypothesis_api.contexts import DrawFunction
 
 
 def draw_assumptions(

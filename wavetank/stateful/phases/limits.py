@@ -13,9 +13,9 @@ from wavetank.invariants.feasibility.z3_checks import collect_questions
 from wavetank.search.assumptions.assumptions import DURATIONS
 from wavetank.search.reduction.reads import OutsideSlice
 from wavetank.stateful.options.filters import collect_matches
+from wavetank.stateful.pass_warnings import causes_of
 from wavetank.stateful.phases.context import MachineTest
 from wavetank.stateful.phases.timelines import MachineClient
-from wavetank.stateful.support.pass_warnings import causes_of
 
 
 def add_limits(test: MachineTest, wanted: settings) -> None:

@@ -2,7 +2,7 @@
 
 A search must know that before its first run, in which the user's invariants could otherwise meet
 the keys of a built-in client. So it looks for the name in the user's code and in its helpers. If a
-run asks for a client all the same, the search starts again (``support/uses.py``).
+run asks for a client all the same, the search starts again (``stateful/uses.py``).
 """
 
 from __future__ import annotations
@@ -21,10 +21,10 @@ from wavetank.core.runs.run import Run
 from wavetank.stateful.execution.budgets import replayed_from_start
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.options.named_parts import names_in_code
+from wavetank.stateful.pass_warnings import is_plain_test
 from wavetank.stateful.phases.context import MachineTest
-from wavetank.stateful.support.pass_warnings import is_plain_test
-from wavetank.stateful.support.side_effects import SharedState
-from wavetank.stateful.support.uses import Use
+from wavetank.stateful.user_code.side_effects import SharedState
+from wavetank.stateful.uses import Use
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine

@@ -55,11 +55,11 @@ from wavetank.stateful.execution.scripts import (
 )
 from wavetank.stateful.options.machine_setup import OtherCluster
 from wavetank.stateful.options.other_configs import hunt_steps_of
+from wavetank.stateful.pass_warnings import warn_if_test_passes
 from wavetank.stateful.passes.run_counts import RunCounts
 from wavetank.stateful.phases.case_failures import CaseFailure, SearchFailure
 from wavetank.stateful.phases.context import running
 from wavetank.stateful.phases.walks import continue_run, encode_run, runs_within, shrunk_violation
-from wavetank.stateful.support.pass_warnings import warn_if_test_passes
 
 if TYPE_CHECKING:
     from wavetank.model.interface import Action, Model

@@ -15,11 +15,11 @@ from hypothesis import strategies as st
 from hypothesis.stateful import Bundle
 
 from wavetank.stateful.execution.scripts import RuleInvocation
-from wavetank.stateful.passes.schedule_summary import ArgumentValues
-from wavetank.stateful.support.strategy_values import (
+from wavetank.stateful.hypothesis_api.strategy_values import (
     example_records,
     sampled_from_values,
 )
+from wavetank.stateful.passes.schedule_summary import ArgumentValues
 
 MAX_COMBINATIONS = 64
 

@@ -23,7 +23,7 @@ from wavetank.core.secrets.secret_texts import (
     replace_values,
 )
 from wavetank.stateful.phases.context import MachineTest
-from wavetank.stateful.support.uses import Use
+from wavetank.stateful.uses import Use
 from wavetank.version import __version__
 
 _ADDRESS = re.compile(r" at 0x\w+")

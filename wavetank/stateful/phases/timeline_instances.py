@@ -27,10 +27,10 @@ from wavetank.stateful.execution.scripts import (
     MachineScript,
     is_test_failure,
 )
+from wavetank.stateful.hypothesis_api.overhead import reset_hypothesis_targets
 from wavetank.stateful.passes.statistics import count_timeline
 from wavetank.stateful.phases.timeline_target import MachineTimelineTarget
-from wavetank.stateful.support.overhead import reset_hypothesis_targets
-from wavetank.stateful.support.side_effects import SharedState, capture_output
+from wavetank.stateful.user_code.side_effects import SharedState, capture_output
 from wavetank.stateful.workers.reports import PassReport
 
 if TYPE_CHECKING:

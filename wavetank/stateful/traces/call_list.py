@@ -16,9 +16,9 @@ from wavetank.invariants.plurals import format_count
 from wavetank.report.step_text import omit_rows, truncate_line
 from wavetank.stateful.execution.call_records import NOT_RETURNED, CallRecord
 from wavetank.stateful.execution.scripts import RuleLog
-from wavetank.stateful.support.call_sites import is_wait, method_of
-from wavetank.stateful.support.draws import describe_arguments
+from wavetank.stateful.hypothesis_api.draws import describe_arguments
 from wavetank.stateful.traces.races import name_of_client
+from wavetank.stateful.user_code.call_sites import is_wait, method_of
 
 MAX_LOOP_LENGTH = 20
 """Most calls in one iteration of a loop that is folded."""

@@ -64,10 +64,9 @@ from wavetank.stateful.execution.scripts import (
     MachineFailure,
     RuleInvocation,
 )
+from wavetank.stateful.hypothesis_api.draws import describe_arguments
 from wavetank.stateful.options.accepted_findings import ACCEPT_TITLE, describe_how_to_accept
 from wavetank.stateful.options.definitions import definitions_of
-from wavetank.stateful.support.draws import describe_arguments
-from wavetank.stateful.support.user_source import assert_statement_at
 from wavetank.stateful.traces.injections import (
     INSIDE_TITLE,
     with_calls,
@@ -77,6 +76,7 @@ from wavetank.stateful.traces.notes import NOTES_TITLE, format_notes, recording_
 from wavetank.stateful.traces.rule_arguments import (
     dump_arguments,
 )
+from wavetank.stateful.user_code.user_source import assert_statement_at
 
 MAX_DIGESTED_ACTIONS = 1000
 """A procedure's own failure has no digests beyond that: in an endless loop they take minutes."""

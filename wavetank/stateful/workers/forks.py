@@ -20,7 +20,7 @@ from wavetank.core.processes.forking import become_worker, fork_child, kill_chil
 from wavetank.invariants.plurals import format_count
 from wavetank.search.timelines.timeline import Timeline
 from wavetank.search.timelines.visits import Visit
-from wavetank.stateful.support.overhead import call_in_large_stack_chunk
+from wavetank.stateful.hypothesis_api.overhead import call_in_large_stack_chunk
 from wavetank.stateful.workers.reports import PassReport
 
 CHOICES_PER_WORKER = 4

@@ -48,8 +48,8 @@ from wavetank.stateful.clients.node_operations import (
 )
 from wavetank.stateful.execution.budgets import allow_extra_operation, with_parts_for_edits
 from wavetank.stateful.execution.execution import Execution
-from wavetank.stateful.support.pass_warnings import warn_if_test_passes
-from wavetank.stateful.support.user_source import is_result_used, users_frame
+from wavetank.stateful.pass_warnings import warn_if_test_passes
+from wavetank.stateful.user_code.user_source import is_result_used, users_frame
 
 
 def perform(execution: Execution[Any], action: Action, *target: str) -> bool:

@@ -38,7 +38,7 @@ from wavetank.stateful.differences.warned import (
     UNPINNED_LOCAL_VOLUME,
 )
 from wavetank.stateful.execution.execution import Execution
-from wavetank.stateful.support.pass_warnings import is_plain_test, warn_at_test, warn_if_test_passes
+from wavetank.stateful.pass_warnings import is_plain_test, warn_at_test, warn_if_test_passes
 
 
 def warn_of_assumptions(execution: Execution[Any], written: Sequence[Any]) -> None:

@@ -19,7 +19,7 @@ from wavetank.stateful.clients.kubectl.assumptions import namespace_of
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.execution.unsimulated_use import note_write
 from wavetank.stateful.options.named_parts import names_in_code
-from wavetank.stateful.support.pass_warnings import note_gap
+from wavetank.stateful.pass_warnings import note_gap
 
 
 def table_namespace(execution: Execution[Any], call: str, namespace: str | None) -> str | None:

@@ -30,8 +30,8 @@ from wavetank.model.interface import Action, Observation
 from wavetank.stateful.execution.budgets import allow_extra_operation
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.options.untimed_webhooks import warn_of_untimed_webhooks
-from wavetank.stateful.support.pass_warnings import is_plain_test, note_call
-from wavetank.stateful.support.user_source import users_frame
+from wavetank.stateful.pass_warnings import is_plain_test, note_call
+from wavetank.stateful.user_code.user_source import users_frame
 
 MAX_REQUESTS_PER_OPERATION = 4
 """The number of request timeouts after which a call stops waiting for its operation."""

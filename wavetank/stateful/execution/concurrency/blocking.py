@@ -18,7 +18,7 @@ from typing import NoReturn
 
 from wavetank.core.errors import BadInput
 from wavetank.core.interrupts.deadlines import timer
-from wavetank.stateful.support.call_sites import SourceLine
+from wavetank.stateful.user_code.call_sites import SourceLine
 
 TICK_SECONDS = 0.25
 

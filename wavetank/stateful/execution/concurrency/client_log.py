@@ -10,7 +10,7 @@ from attrs import define, field
 
 from wavetank.core.traces.places import Place
 from wavetank.stateful.execution.call_records import CallRecord
-from wavetank.stateful.support.call_sites import SourceLine
+from wavetank.stateful.user_code.call_sites import SourceLine
 
 MIN_PAUSE_SECONDS = 120
 """The default pause is at least this long, since clients also keep deadlines of their own."""

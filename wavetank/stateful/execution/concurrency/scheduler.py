@@ -28,7 +28,7 @@ from wavetank.stateful.execution.concurrency.stalls import SpinDetector, StallDe
 from wavetank.stateful.execution.concurrency.tasks import Task, Wait, counters_in
 from wavetank.stateful.execution.endless_loops import is_in_while_loop
 from wavetank.stateful.execution.scripts import is_test_failure
-from wavetank.stateful.support.call_sites import STATE_READ, method_of
+from wavetank.stateful.user_code.call_sites import STATE_READ, method_of
 
 if TYPE_CHECKING:
     from wavetank.stateful.execution.execution import Execution

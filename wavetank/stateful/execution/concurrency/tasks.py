@@ -15,11 +15,11 @@ from attrs import define
 
 from wavetank.core.errors import BadInput
 from wavetank.stateful.execution.unwinding import Unwind
-from wavetank.stateful.support.call_sites import SourceLine
-from wavetank.stateful.support.overhead import call_in_large_stack_chunk
+from wavetank.stateful.hypothesis_api.overhead import call_in_large_stack_chunk
+from wavetank.stateful.user_code.call_sites import SourceLine
 
 CALLS_USERS_FUNCTIONS = True
-"""Makes ``support/real_time.py`` simulate a client such as ``partial(time.sleep, 5)``."""
+"""Makes ``runtime/real_time.py`` simulate a client such as ``partial(time.sleep, 5)``."""
 
 
 @define

@@ -18,7 +18,7 @@ from inspect import isfunction, signature
 from itertools import takewhile
 from typing import Any, TypeAlias, TypeVar
 
-from wavetank.stateful.support.call_sites import CallName
+from wavetank.stateful.user_code.call_sites import CallName
 
 F = TypeVar("F", bound=Callable[..., Any])
 C = TypeVar("C", bound=type)

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.hosts import all_hosts
-from wavetank.stateful.support.pass_warnings import warn_at_test
+from wavetank.stateful.pass_warnings import warn_at_test
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import MachineClass

@@ -12,7 +12,10 @@ from hypothesis import strategies as st
 from hypothesis._settings import local_settings
 from hypothesis.control import current_build_context, currently_in_test_context
 
-from wavetank.stateful.support.overhead import skip_wavetank_constant_scan, without_statistics
+from wavetank.stateful.hypothesis_api.overhead import (
+    skip_wavetank_constant_scan,
+    without_statistics,
+)
 
 T = TypeVar("T")
 

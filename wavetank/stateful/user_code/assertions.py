@@ -12,7 +12,7 @@ from inspect import unwrap
 from types import FrameType
 from typing import Any
 
-from wavetank.stateful.support.user_source import function_at, last_name, parse_file
+from wavetank.stateful.user_code.user_source import function_at, last_name, parse_file
 
 _LIBRARY_FOLDERS = (sysconfig.get_path("stdlib"), sysconfig.get_path("purelib"))
 _RECORDING_CALLS = ("append", "add", "extend", "update", "setdefault", "event", "note", "target")

@@ -19,7 +19,7 @@ from hypothesis.control import current_build_context
 from hypothesis.errors import UnsatisfiedAssumption
 from hypothesis.stateful import Bundle, RuleBasedStateMachine
 
-from wavetank.stateful.support.draws import Draw, describe_argument, record_of
+from wavetank.stateful.hypothesis_api.draws import Draw, describe_argument, record_of
 
 ChoiceSource = Any
 """A ``ConjectureData``."""

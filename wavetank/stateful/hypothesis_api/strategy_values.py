@@ -18,9 +18,12 @@ from hypothesis import strategies as st
 from hypothesis.errors import HypothesisException, InvalidArgument
 
 from wavetank.model.identity_cache import IdentityKey
-from wavetank.stateful.support.draws import NO_VALUE, Draw, record_of
-from wavetank.stateful.support.overhead import skip_random_registration, skip_wavetank_constant_scan
-from wavetank.stateful.support.recorded_choices import record_in_test_case
+from wavetank.stateful.hypothesis_api.draws import NO_VALUE, Draw, record_of
+from wavetank.stateful.hypothesis_api.overhead import (
+    skip_random_registration,
+    skip_wavetank_constant_scan,
+)
+from wavetank.stateful.hypothesis_api.recorded_choices import record_in_test_case
 
 MAX_EXAMPLES = 12
 """Most examples of a strategy that does not list its values."""

@@ -9,7 +9,7 @@ from dataclasses import is_dataclass
 from types import NoneType
 from typing import Any
 
-from wavetank.stateful.support.user_source import is_library_class
+from wavetank.stateful.user_code.user_source import is_library_class
 
 
 def copy_containers(value: Any, keep: Collection[Any] = ()) -> Any:

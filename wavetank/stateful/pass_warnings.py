@@ -15,7 +15,7 @@ from weakref import WeakKeyDictionary
 from wavetank.core.errors import WeakPassWarning as WeakPassWarning
 from wavetank.core.modules.imported_files import file_of_module
 from wavetank.invariants.validation import describe_misleading_truth
-from wavetank.stateful.support.user_source import class_definition, is_result_used, users_frame
+from wavetank.stateful.user_code.user_source import class_definition, is_result_used, users_frame
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import MachineClass, ModelMachine

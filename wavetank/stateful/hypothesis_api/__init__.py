@@ -1,0 +1,1 @@
+"""How wavetank calls Hypothesis: its settings, test contexts and strategies."""

@@ -1,1 +1,0 @@
-"""Helpers for Hypothesis, for the warnings of a pass, and for reading the user's code."""

@@ -1,0 +1,1 @@
+"""Reads a user's test: its source, its call sites, and what it can change."""
