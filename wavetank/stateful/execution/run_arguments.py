@@ -1,7 +1,8 @@
 """Gives the rules of one run their arguments, and records them.
 
 Every run draws its own values from the rule's strategies, as under Hypothesis. A random run takes
-the choices from Hypothesis, and any other run takes them from a record (``hypothesis_api/draws.py``).
+the choices from Hypothesis, and any other run takes them from a record, which
+``hypothesis_api/draws.py`` defines.
 """
 
 from __future__ import annotations
