@@ -52,7 +52,9 @@ SCENARIOS = AddOn(
         "core.conditions.report": "condition_report format_components format_gaps ConditionReport",
         "search.hunts.scenario_runs": "ScenarioPlan ScenarioRuns task_seed_budget",
         "search.scenarios.combination_report": "combination_report format_combinations",
+        "search.scenarios.search": "ScenarioOutcome",
         "stateful.options.generated_clusters": "RunStart RunStartGenerator",
+        "stateful.options.screening": "ScenarioScreening",
     },
 )
 
