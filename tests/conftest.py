@@ -33,7 +33,7 @@ from wavetank.cli import GC_THRESHOLD, main
 from wavetank.core.runs.run import rebuild_initial_states
 from wavetank.core.runs.step_failures import record_progress
 from wavetank.invariants.feasibility.deadline import WorkLimit, start_deadline
-from wavetank.stateful.support.overhead import call_in_large_stack_chunk
+from wavetank.stateful.hypothesis_api.overhead import call_in_large_stack_chunk
 
 gc.set_threshold(GC_THRESHOLD)  # as in a command
 request_long_time_slices()
@@ -173,7 +173,7 @@ def fresh_initial_states() -> Iterator[None]:
 def clock(monkeypatch: pytest.MonkeyPatch) -> ManualClock:
     """Timers, deadlines and the hang detector run on a clock that only the test advances."""
     manual = ManualClock()
-    monkeypatch.setattr("wavetank.core.support.deadlines.clock", manual)
+    monkeypatch.setattr("wavetank.core.interrupts.deadlines.clock", manual)
     return manual
 
 

@@ -24,16 +24,16 @@ from hypothesis.stateful import invariant, rule
 from tests.docs.output import assert_documented
 from tests.stateful.apps import counterexample, deployment, run_test
 from wavetank import Pod
-from wavetank.core.support import jobs
-from wavetank.core.support.brief import briefly
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.status_line import showing_test_progress
+from wavetank.core.errors import BadInput
+from wavetank.core.output.brief import briefly
+from wavetank.core.output.status_line import showing_test_progress
+from wavetank.core.settings import jobs
 from wavetank.core.traces.trace_file import dump_trace
 from wavetank.engine.cpu_limit import CpuLimit, cpu_limit
 from wavetank.model.identity_cache import memoize_last_call
 from wavetank.search.timelines.search import TimelineSearch
 from wavetank.stateful import KubeMachine
-from wavetank.stateful.support.side_effects import SharedState
+from wavetank.stateful.user_code.side_effects import SharedState
 from wavetank.stateful.workers.forks import why_not_fork
 
 

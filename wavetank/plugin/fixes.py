@@ -11,10 +11,10 @@ from typing import Any
 
 import pytest
 
+from wavetank.core.errors import BadInput
+from wavetank.core.output.failure_listener import announce_failure
 from wavetank.core.runs.run import Run
-from wavetank.core.support.errors import BadInput
-from wavetank.core.support.failure_listener import announce_failure
-from wavetank.core.support.fix_limit import fix_seconds_given
+from wavetank.core.settings.fix_limit import fix_seconds_given
 from wavetank.core.traces.trace import Trace, with_section
 from wavetank.engine.fixes.search import FIX_TITLE, not_tried
 from wavetank.engine.fixes.trials import Refutation
@@ -23,7 +23,7 @@ from wavetank.stateful import ClusterMachine, ModelMachine
 from wavetank.stateful.execution.scripts import is_test_failure
 from wavetank.stateful.options.reading import reading_as
 from wavetank.stateful.phases.fixes import find_fix
-from wavetank.stateful.support.snapshots import copy_containers
+from wavetank.stateful.user_code.snapshots import copy_containers
 
 _FIXTURE = "tank_simulation"
 

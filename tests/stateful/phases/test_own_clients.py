@@ -8,11 +8,11 @@ from hypothesis import strategies as st
 from hypothesis.stateful import Bundle, initialize, invariant, rule
 
 from wavetank import EtcdConfig, always
+from wavetank.core.errors import BadInput
 from wavetank.core.extensions import lookup_invariant
 from wavetank.core.runs import raft_schedule
 from wavetank.core.runs.run import Run
 from wavetank.core.runs.shrink import shrink
-from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.replay import replay
 from wavetank.core.traces.trace_file import dump_trace, load_trace
 from wavetank.etcd import Compare, DeleteRange, Put, Range, Txn
@@ -23,9 +23,9 @@ from wavetank.model.etcd.quiescence import Replicate
 from wavetank.model.raft.group.rules import TimeOut
 from wavetank.stateful import EtcdMachine, FullMachine, atomic, procedure
 from wavetank.stateful.execution.scripts import MachineScript
+from wavetank.stateful.hypothesis_api.contexts import run_in_hypothesis_test
 from wavetank.stateful.passes.statistics import pop_totals
 from wavetank.stateful.runner import run_machine_test
-from wavetank.stateful.support.hypothesis_context import run_in_hypothesis_test
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("no_shipped_traces")]
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from wavetank.core.support.errors import BadInput, require_known
+from wavetank.core.errors import BadInput, require_known
 from wavetank.core.traces.objects_read import API_CALL, report_failed_call
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.model.api.config import ConfigMap
@@ -21,8 +21,8 @@ from wavetank.model.cluster.hosts import topology_of
 from wavetank.model.cluster.system_objects import without_system_objects
 from wavetank.model.evolve import evolve
 from wavetank.stateful.execution.execution import Execution
-from wavetank.stateful.support.rule_calls import only_observes, rule_call, rule_calls
-from wavetank.stateful.support.uses import Use
+from wavetank.stateful.runtime.rule_calls import only_observes, rule_call, rule_calls
+from wavetank.stateful.uses import Use
 
 if TYPE_CHECKING:
     from wavetank.model.cluster.cluster import ControlPlane

@@ -9,7 +9,7 @@ from typing import Any, Literal, TypedDict, TypeVar, Unpack
 
 from attrs import frozen
 
-from wavetank.core.support.errors import BadInput, require_known, short_repr
+from wavetank.core.errors import BadInput, require_known, short_repr
 from wavetank.core.traces.codec import from_json_data, to_json_data
 from wavetank.model.etcd.client_actions import GiveUp
 from wavetank.model.etcd.cluster import EtcdState
@@ -57,10 +57,10 @@ from wavetank.model.etcd.ticks import needs_ticks
 from wavetank.model.etcd.watch_stream import WatchCreate, WatchResponse, is_empty_watch_range
 from wavetank.model.semantic_types import MemberId
 from wavetank.stateful.execution.execution import Execution
-from wavetank.stateful.support.call_sites import method_of
-from wavetank.stateful.support.rule_calls import rule_call, rule_calls
-from wavetank.stateful.support.seconds import is_duration
-from wavetank.stateful.support.user_source import users_frame
+from wavetank.stateful.runtime.rule_calls import rule_call, rule_calls
+from wavetank.stateful.runtime.seconds import is_duration
+from wavetank.stateful.user_code.call_sites import method_of
+from wavetank.stateful.user_code.user_source import users_frame
 
 R = TypeVar("R")
 

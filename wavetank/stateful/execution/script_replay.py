@@ -14,8 +14,8 @@ from attrs import evolve
 from hypothesis import strategies as st
 from hypothesis.errors import UnsatisfiedAssumption
 
-from wavetank.core.support.context_variables import setting
-from wavetank.core.support.errors import errors_at
+from wavetank.core.context_variables import setting
+from wavetank.core.errors import errors_at
 from wavetank.model.interface import Action
 from wavetank.search.reduction.reads import OutsideSlice
 from wavetank.stateful.execution.execution import Execution
@@ -32,13 +32,13 @@ from wavetank.stateful.execution.scripts import (
     RuleLog,
     is_test_failure,
 )
-from wavetank.stateful.options.definitions import MachineKind, definitions_of
-from wavetank.stateful.options.machine_options import MachineOptions, read_machine_options
-from wavetank.stateful.support.overhead import reset_hypothesis_targets
-from wavetank.stateful.support.pass_warnings import holds
-from wavetank.stateful.support.strategy_values import (
+from wavetank.stateful.hypothesis_api.overhead import reset_hypothesis_targets
+from wavetank.stateful.hypothesis_api.strategy_values import (
     example_records,
 )
+from wavetank.stateful.options.definitions import MachineKind, definitions_of
+from wavetank.stateful.options.machine_options import MachineOptions, read_machine_options
+from wavetank.stateful.pass_warnings import holds
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine

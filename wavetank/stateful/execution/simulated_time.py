@@ -9,16 +9,16 @@ from typing import TYPE_CHECKING, Any
 
 from hypothesis.errors import InvalidDefinition
 
+from wavetank.core.errors import BadInput
 from wavetank.core.runs.fair_schedule import FairSchedule
-from wavetank.core.support.errors import BadInput
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.interface import Action
 from wavetank.stateful.execution.run_status import RunPhase
 from wavetank.stateful.execution.shared_turns import SharedTurns
 from wavetank.stateful.execution.step_runners import RealProgramSchedule
 from wavetank.stateful.options.definitions import MachineKind
-from wavetank.stateful.support.pass_warnings import is_plain_test
-from wavetank.stateful.support.seconds import rounded_up
+from wavetank.stateful.pass_warnings import is_plain_test
+from wavetank.stateful.runtime.seconds import rounded_up
 
 if TYPE_CHECKING:
     from wavetank.core.runs.raft_schedule import RaftSchedule

@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterator, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from wavetank.core.support.errors import BadInput
+from wavetank.core.errors import BadInput
 from wavetank.engine.acceptance.config_file import (
     ACCEPT_VERSION,
     CONFIG_FILE_NAME,
@@ -21,7 +21,7 @@ from wavetank.manifests.confinement import Confinement
 from wavetank.manifests.file_tree import FileTree
 from wavetank.stateful.options.machine_options import MachineOptions
 from wavetank.stateful.options.paths import option_path
-from wavetank.stateful.support.pass_warnings import warn_if_test_passes
+from wavetank.stateful.pass_warnings import warn_if_test_passes
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import MachineClass

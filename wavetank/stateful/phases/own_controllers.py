@@ -19,10 +19,10 @@ from attrs import evolve
 from hypothesis import settings
 from hypothesis.errors import InvalidDefinition, UnsatisfiedAssumption
 
+from wavetank.core.errors import BadInput
 from wavetank.core.extensions import is_user_invariant
 from wavetank.core.models import MANIFESTS_MODEL, all_custom_controllers, model_named
 from wavetank.core.runs.run import Run
-from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.disturbances import is_disturbance
 from wavetank.core.variants.control_plane import has_failover
 from wavetank.core.variants.restrictions import UNRESTRICTED, with_cluster_config
@@ -55,11 +55,11 @@ from wavetank.stateful.execution.scripts import (
 )
 from wavetank.stateful.options.machine_setup import OtherCluster
 from wavetank.stateful.options.other_configs import hunt_steps_of
+from wavetank.stateful.pass_warnings import warn_if_test_passes
 from wavetank.stateful.passes.run_counts import RunCounts
 from wavetank.stateful.phases.case_failures import CaseFailure, SearchFailure
 from wavetank.stateful.phases.context import running
 from wavetank.stateful.phases.walks import continue_run, encode_run, runs_within, shrunk_violation
-from wavetank.stateful.support.pass_warnings import warn_if_test_passes
 
 if TYPE_CHECKING:
     from wavetank.model.interface import Action, Model

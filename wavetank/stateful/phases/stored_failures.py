@@ -15,15 +15,15 @@ from typing import Any
 from attrs import frozen
 from hypothesis import Phase, core, settings
 
-from wavetank.core.support.secret_annotations import REDACTED
-from wavetank.core.support.secret_texts import (
+from wavetank.core.secrets.secret_annotations import REDACTED
+from wavetank.core.secrets.secret_texts import (
     HIDDEN_IN_TRACES,
     format_json,
     hide_in_message,
     replace_values,
 )
 from wavetank.stateful.phases.context import MachineTest
-from wavetank.stateful.support.uses import Use
+from wavetank.stateful.uses import Use
 from wavetank.version import __version__
 
 _ADDRESS = re.compile(r" at 0x\w+")

@@ -5,8 +5,8 @@ from __future__ import annotations
 from functools import partial
 from typing import Any
 
+from wavetank.core.errors import BadInput
 from wavetank.core.runs.run import Run
-from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.objects_read import BLOCKED_DRAIN, report_failed_call
 from wavetank.manifests.behaviours import describe_invalid_annotations
 from wavetank.manifests.inventory.cascades import check_annotations, declared_needs
@@ -48,8 +48,8 @@ from wavetank.stateful.clients.node_operations import (
 )
 from wavetank.stateful.execution.budgets import allow_extra_operation, with_parts_for_edits
 from wavetank.stateful.execution.execution import Execution
-from wavetank.stateful.support.pass_warnings import warn_if_test_passes
-from wavetank.stateful.support.user_source import is_result_used, users_frame
+from wavetank.stateful.pass_warnings import warn_if_test_passes
+from wavetank.stateful.user_code.user_source import is_result_used, users_frame
 
 
 def perform(execution: Execution[Any], action: Action, *target: str) -> bool:

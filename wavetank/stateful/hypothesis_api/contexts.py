@@ -1,0 +1,61 @@
+"""Runs the user's code outside Hypothesis's search, but inside a Hypothesis test."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from concurrent.futures import Future
+from inspect import getclosurevars, isfunction
+from typing import Any, TypeVar
+
+from hypothesis import HealthCheck, Phase, given, settings
+from hypothesis import strategies as st
+from hypothesis._settings import local_settings
+from hypothesis.control import current_build_context, currently_in_test_context
+
+from wavetank.stateful.hypothesis_api.overhead import (
+    skip_wavetank_constant_scan,
+    without_statistics,
+)
+
+T = TypeVar("T")
+
+DrawFunction = Callable[[st.SearchStrategy[Any]], Any]
+
+
+def run_in_hypothesis_test(work: Callable[[], T], wanted: settings | None = None) -> T:
+    """Call ``work`` inside a Hypothesis test, where rules may use ``note`` and ``assume``.
+
+    ``wanted`` are the settings that ``work`` sees as the current ones.
+    """
+    if currently_in_test_context():
+        return work()
+    outcome: Future[T] = Future()
+
+    @settings(
+        max_examples=1,
+        database=None,
+        deadline=None,
+        phases=[Phase.generate],
+        suppress_health_check=list(HealthCheck),
+    )
+    @given(st.none())
+    def run_once(_: None) -> None:
+        try:
+            with local_settings(wanted or settings()):
+                outcome.set_result(work())
+        except BaseException as error:  # Hypothesis would run it again
+            outcome.set_exception(error)
+
+    skip_wavetank_constant_scan()
+    with without_statistics():
+        run_once()
+    return outcome.result(timeout=0)
+
+
+def machine_factory_of_test() -> Any:
+    """Return the class or function that Hypothesis is running as a state machine, or None."""
+    context = current_build_context() if currently_in_test_context() else None
+    handle = getattr(getattr(context, "wrapped_test", None), "hypothesis", None)
+    test = getattr(handle, "inner_test", None)
+    names = getclosurevars(test).nonlocals if isfunction(test) else {}
+    return names.get("state_machine_factory")

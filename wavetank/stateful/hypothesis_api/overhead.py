@@ -1,0 +1,128 @@
+"""Removes costs from a Hypothesis test that have nothing to do with its search.
+
+The private attributes of Hypothesis and pytest are optional here. Without them, a test is only
+slower.
+"""
+
+from __future__ import annotations
+
+import gc
+import sys
+from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager, contextmanager, nullcontext
+from functools import lru_cache
+from random import Random
+from time import perf_counter
+from typing import Any, TypeVar
+
+from hypothesis.control import current_build_context, currently_in_test_context
+
+from wavetank.core.processes.garbage_collection import GC_THRESHOLD
+
+_CORE_MODULE = "hypothesis.core"
+_PROVIDERS_MODULE = "hypothesis.internal.conjecture.providers"
+_TIMING_MODULE = "hypothesis.internal.conjecture.junkdrawer"
+_STATISTICS_MODULE = "hypothesis.statistics"
+_ASSERTION_MODULE = "_pytest.assertion.rewrite"
+_ASSERTION_FORMATTERS = ("_saferepr", "_call_reprcompare")
+
+_LARGE_FRAME_SLOTS = 70_000
+"""A frame of a little over 512 KiB gets a chunk of 1 MiB, and leaves the rest to its callees."""
+
+T = TypeVar("T")
+
+
+def call_in_large_stack_chunk(function: Callable[[], T]) -> T:
+    """Call a function with room for all its frames in one chunk of CPython's frame stack.
+
+    A chunk has 16 KiB, and is unmapped when its first frame returns. A hot loop at the end of one
+    therefore makes two system calls for each function call, which can double a test's CPU time.
+    """
+
+    def call() -> T:
+        return function()
+
+    call.__code__ = call.__code__.replace(co_stacksize=_LARGE_FRAME_SLOTS)
+    return call()
+
+
+def skip_wavetank_constant_scan() -> None:
+    """Keep Hypothesis from parsing wavetank's imported modules for literals to draw.
+
+    It skips installed packages, but takes seconds for a clone or an editable install.
+    """
+    seen = getattr(sys.modules.get(_PROVIDERS_MODULE), "_seen_modules", None)
+    if isinstance(seen, set):
+        seen.update(_wavetank_module_ids(tuple(sys.modules)))
+
+
+@lru_cache(maxsize=1)
+def _wavetank_module_ids(names: tuple[str, ...]) -> frozenset[int]:
+    return frozenset(id(sys.modules.get(name)) for name in names if name.startswith("wavetank."))
+
+
+def skip_random_registration() -> None:
+    """Keep Hypothesis from collecting all garbage at the first test of a new thread.
+
+    It does that to register the thread's source of seeds, which a seeded test does not use.
+    """
+    local: Any = getattr(sys.modules.get(_CORE_MODULE), "threadlocal", None)
+    if hasattr(local, "_hypothesis_global_random"):
+        local._hypothesis_global_random = Random(0)
+
+
+@contextmanager
+def reduced_gc_frequency() -> Iterator[None]:
+    """Collect garbage less often during the block."""
+    first, *others = gc.get_threshold()
+    gc.set_threshold(first and max(first, GC_THRESHOLD), *others)
+    try:
+        yield
+    finally:
+        gc.set_threshold(first, *others)
+
+
+@contextmanager
+def exclude_from_deadline() -> Iterator[None]:
+    """Exclude the block from the deadline of the current test case."""
+    timing = sys.modules.get(_TIMING_MODULE)
+    exclude = getattr(timing, "exclude_from_timing", lambda seconds: None)
+    excluded = getattr(timing, "gc_cumulative_time", float)
+    began = perf_counter() - excluded()
+    try:
+        yield
+    finally:
+        exclude(max(perf_counter() - excluded() - began, 0))
+
+
+def reset_hypothesis_targets() -> None:
+    """Let another instance of a machine call ``target()``, which a test case may do only once."""
+    if currently_in_test_context():
+        getattr(current_build_context().data, "target_observations", {}).clear()
+
+
+def without_statistics() -> AbstractContextManager[object]:
+    """Keep the block's tests from replacing the figures of ``--hypothesis-show-statistics``."""
+    collector = getattr(sys.modules.get(_STATISTICS_MODULE), "collector", None)
+    return nullcontext() if collector is None else collector.with_value(None)
+
+
+@contextmanager
+def unformatted_assertions() -> Iterator[list[object]]:
+    """Keep pytest from formatting the operands of the block's failed ``assert`` statements.
+
+    The list that it yields stays empty unless a message has lost something.
+    """
+    rewriter = vars(sys.modules[_ASSERTION_MODULE]) if _ASSERTION_MODULE in sys.modules else {}
+    formatters = {name: rewriter[name] for name in _ASSERTION_FORMATTERS if name in rewriter}
+    skipped: list[object] = []
+
+    def skip(*operands: object, **_options: object) -> str:
+        skipped.append(operands)
+        return "..."
+
+    rewriter.update(dict.fromkeys(formatters, skip))
+    try:
+        yield skipped
+    finally:
+        rewriter.update(formatters)

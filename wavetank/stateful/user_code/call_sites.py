@@ -1,0 +1,113 @@
+"""Where in its source a user's rule is, and the words in which a report says so."""
+
+from __future__ import annotations
+
+import linecache
+from pathlib import Path
+from traceback import walk_stack, walk_tb
+from types import CodeType, FrameType
+from typing import NamedTuple, TypeAlias
+
+from wavetank.core.secrets.secret_texts import hide_in_message
+from wavetank.core.traces.places import RESTART_CALL, Injection, Interruption, When
+from wavetank.invariants.plurals import format_count
+
+_WAITS = ("run_for(", "run_until(", "converge(", "wait(", "hosts.wait_until_", "time.sleep(")
+"""How the names of the calls that only wait begin."""
+
+
+STATE_READ = "self.state"
+"""Stands for a call where a client reads the state."""
+
+
+class CallName(str):
+    """The name of a call, with its ``targets``: all text arguments, also those that it omits."""
+
+    targets: tuple[str, ...]
+
+    def __new__(cls, text: str, targets: tuple[str, ...] = ()) -> CallName:
+        name = super().__new__(cls, text)
+        name.targets = targets
+        return name
+
+
+class SourceLine(NamedTuple):
+    """A line of the user's code."""
+
+    file: str
+    number: int
+
+    def __str__(self) -> str:
+        text = linecache.getline(self.file, self.number).strip()
+        return f"{Path(self.file).name}:{self.number}: {hide_in_message(text)}"
+
+
+CallSite: TypeAlias = tuple[SourceLine, ...]
+"""The line of the rule, and then that of the helper which makes the call, if one does."""
+
+
+def call_site(caller: FrameType, rule: CodeType | None) -> CallSite:
+    """Return the site of the call that a frame is making for the rule with this code."""
+    return site_of(call_stack(caller, rule))
+
+
+def site_of(stack: tuple[SourceLine, ...]) -> CallSite:
+    """Return the first and the last of the lines that lead to a call."""
+    return tuple(dict.fromkeys((stack[0], stack[-1])))
+
+
+def call_stack(caller: FrameType, rule: CodeType | None) -> tuple[SourceLine, ...]:
+    """Like :func:`call_site`, with the lines of all helpers in between."""
+    lines = []
+    for frame, number in walk_stack(caller):
+        lines.append(SourceLine(frame.f_code.co_filename, number))
+        if frame.f_code is rule:
+            return tuple(reversed(dict.fromkeys(lines)))
+    return (lines[0],)
+
+
+def method_of(call: str) -> str:
+    """Return the name of a call without its arguments."""
+    return call.partition("(")[0]
+
+
+def is_wait(call: str) -> bool:
+    """Return whether the call with this name only waits."""
+    return call.startswith(_WAITS)
+
+
+def describe_injection(injection: Injection, site: CallSite, *, is_second_run: bool) -> str:
+    """Return a sentence such as ``host cp2 loses power while line 24 waits``."""
+    place = injection.place
+    event = injection.describe_event()
+    if place.call == RESTART_CALL:
+        return f"{event} while the procedure is down"
+    line = f"line {site[0].number}"
+    if injection.event is Interruption.LOST_REQUEST:
+        where = f"when {line} calls {place.call}, which fails without an effect"
+    elif injection.event is Interruption.DELAYS:
+        where = f"from {place.call} on {line} onwards"
+    elif place.when is When.BEFORE:
+        where = f"before {line} calls {place.call}"
+    elif place.when is When.AFTER and is_wait(place.call):
+        where = f"after {line} has waited in {place.call}"
+    elif place.when is When.AFTER:
+        where = f"after {place.call} on {line} has taken effect"
+    elif place.second:
+        where = f"while {line} waits, {place.second:,} s into {place.call}"
+    else:
+        where = f"while {line} waits, at the start of {place.call}"
+    details = []
+    if place.number > 1:
+        details.append(f"after {format_count(place.number - 1, 'such call')}")
+    if is_second_run:
+        details.append("in the second run")
+    return ", ".join((f"{event} {where}", *details))
+
+
+def describe_error(error: BaseException, rule: CodeType | None) -> str:
+    """Return the line of a rule on which it has raised an error, or else the error's message."""
+    for frame, number in walk_tb(error.__traceback__):
+        if frame.f_code is rule:
+            return str(SourceLine(frame.f_code.co_filename, number))
+    return str(error)

@@ -1,0 +1,336 @@
+"""Detects user code whose effects reach beyond its machine instance, and would be lost in a worker.
+
+:class:`SharedState` finds the objects that the code can reach: globals, closures, class attributes
+and constructor arguments. :func:`capture_output` notices printing, logging and warnings. Neither
+sees the state inside an installed library.
+"""
+
+from __future__ import annotations
+
+import builtins
+import dis
+import gc
+import io
+import logging
+import os
+import sys
+import warnings
+from collections import OrderedDict, defaultdict, deque
+from collections.abc import Callable, Iterable, Iterator
+from datetime import date, time, timedelta, tzinfo
+from decimal import Decimal
+from enum import Enum
+from fractions import Fraction
+from functools import lru_cache, partial
+from inspect import isroutine
+from itertools import pairwise
+from operator import is_
+from pathlib import PurePath
+from re import Pattern
+from types import (
+    BuiltinFunctionType,
+    CellType,
+    CodeType,
+    FunctionType,
+    GenericAlias,
+    GetSetDescriptorType,
+    MappingProxyType,
+    MemberDescriptorType,
+    MethodDescriptorType,
+    MethodType,
+    ModuleType,
+    NoneType,
+    SimpleNamespace,
+    UnionType,
+    WrapperDescriptorType,
+)
+from typing import Any
+
+from wavetank.core.modules.imported_files import CODE_LOADERS, is_known_library
+from wavetank.invariants.visibility import with_nested_code
+from wavetank.model import identity_cache
+
+MAX_WATCHED_OBJECTS = 20_000
+"""Most mutable objects that are compared after each timeline."""
+
+_FRAMEWORKS = ("wavetank", "hypothesis", "attr", "attrs", "typing", "abc")
+"""Packages whose objects may change as they like, but may hold the user's functions."""
+
+_FRAMEWORK_ATTRIBUTES = ("_wavetank", "_hypothesis", "_abc_", "__attrs_", "__dataclass_")
+
+_CONSTANTS = (
+    *(NoneType, int, float, complex, str, bytes, range, Decimal, Fraction, Enum, Pattern),
+    *(date, time, timedelta, tzinfo, PurePath, logging.Logger, CodeType, GenericAlias, UnionType),
+    *(GetSetDescriptorType, MemberDescriptorType, MethodDescriptorType, WrapperDescriptorType),
+)
+_TRANSPARENT = frozenset(
+    (object, dict, list, set, tuple, frozenset, deque, defaultdict, OrderedDict, SimpleNamespace)
+) | {CellType, MethodType, MappingProxyType, partial, property, classmethod, staticmethod}
+"""The built-in classes all of whose state the garbage collector can list."""
+
+_EXTERNAL_NAMES = frozenset(
+    (
+        *("open", "write_text", "write_bytes", "touch", "unlink", "mkdir", "makedirs"),
+        *("environ", "putenv", "system", "popen", "globals", "breakpoint", "set_trace"),
+    )
+)
+_EXTERNAL_PACKAGES = frozenset(
+    (
+        *("subprocess", "socket", "shutil", "tempfile", "sqlite3", "threading", "multiprocessing"),
+        *("random", "urllib", "requests", "httpx"),
+    )
+)
+"""Names and packages by which code uses files, processes, the network or hidden state."""
+
+_PICKING_OPERATIONS = ("BINARY_SUBSCR", "BINARY_SLICE", "UNPACK_SEQUENCE", "UNPACK_EX")
+
+_IMMUTABLE_TYPE_FLAG = 1 << 8
+
+
+class _Unwatchable(Exception):
+    """The code may have an effect that cannot be noticed. The message says which."""
+
+
+class SharedState:
+    """The mutable objects that a ``machine`` class's code and the other ``roots`` can reach.
+
+    ``obstacle`` says why they cannot be watched, or is "". ``names`` are the attributes, and the
+    functions of libraries, that the code uses; the machine's own attributes are not among them.
+    ``has_unread_code`` says that it reaches code which is installed, or is imported on demand.
+    ``unread_modules`` are those of such modules that it names.
+    ``picks_items`` says that it indexes, slices or unpacks something.
+    ``strings`` are those that the code can reach. ``attributes`` are the names that it reads after
+    a dot, and ``keywords`` those by which it passes arguments. ``defined`` are the members of its
+    classes, and those that it may read from its other modules.
+    """
+
+    def __init__(self, machine: type, roots: Iterable[object]) -> None:
+        self._own_packages = {_package(each.__module__) for each in machine.__mro__}
+        self._watched: list[object] = []
+        self._seen: dict[tuple[int, bool], object] = {}
+        self.obstacle = ""
+        self.names: set[str] = set()
+        self.strings: set[str] = set()
+        self.attributes: set[str] = set()
+        self.keywords: set[str] = set()
+        self.defined: set[str] = set()
+        self.has_unread_code = False
+        self.unread_modules: set[str] = set()
+        self._classes = machine.__mro__
+        self.picks_items = False
+        pending = [(each, True) for each in (machine, *roots)]
+        while pending and len(self._watched) <= 2 * MAX_WATCHED_OBJECTS:
+            value, is_shared = pending.pop()
+            if type(value) is str and is_shared:
+                self.strings.add(value)
+            if issubclass(type(value), _CONSTANTS) or (id(value), is_shared) in self._seen:
+                continue
+            self._seen[id(value), is_shared] = value
+            try:
+                pending += self._visit(value, is_shared)
+            except _Unwatchable as error:  # the names in the rest of the code still count
+                self.obstacle = self.obstacle or str(error)
+        if self.obstacle:
+            self._watched = []
+        self._seen.clear()
+        self._contents = self._read()
+
+    def has_changed(self) -> bool:
+        """Return whether any of the objects now refers to something else."""
+        now = self._read()
+        return len(now) != len(self._contents) or not all(map(is_, now, self._contents))
+
+    def _read(self) -> list[object]:
+        # Each object is followed by a marker, so that an item cannot move to the next unnoticed.
+        return gc.get_referents(*self._watched)
+
+    def _watch(self, value: object) -> None:
+        self._watched += value, (None,)
+        if len(self._watched) > 2 * MAX_WATCHED_OBJECTS:
+            raise _Unwatchable("the machine's code reaches too many objects to watch")
+
+    def _is_users(self, module: str) -> bool:
+        package = _package(module)
+        if package in _FRAMEWORKS or package in sys.stdlib_module_names:
+            return False
+        file = getattr(sys.modules.get(module), "__file__", None) or ""
+        is_installed = "site-packages" in file or "dist-packages" in file
+        return package in self._own_packages or not is_installed
+
+    def _visit(self, value: Any, is_shared: bool) -> Iterable[tuple[object, bool]]:
+        """Watch an object if the user's code can change it. Return those that it leads to."""
+        cls = type(value)
+        if issubclass(cls, ModuleType):  # only a function that has it as a global looks inside
+            self._note_unread(value.__name__)
+            return ()
+        if issubclass(cls, type):
+            return ((each, True) for each in self._visit_class(value))
+        if cls is FunctionType:
+            module = value.__globals__.get("__name__", "")
+            _reject_programs(module)
+            if self._is_users(module):
+                return ((each, True) for each in self._visit_function(value))
+            self._note_unread(module)
+            if module == identity_cache.__name__ and hasattr(value, "__wrapped__"):
+                return [(value.__wrapped__, False)]  # its entries may be those of an earlier test
+            # A library's decorator, such as a cache, keeps the state of the function that it wraps.
+            is_wrapper = _package(module) not in _FRAMEWORKS and self._wraps_users_code(value)
+            return ((each, is_wrapper) for each in value.__closure__ or ())
+        if cls is BuiltinFunctionType:
+            return [(value.__self__, is_shared)]
+        if hasattr(cls, "cache_info"):  # the result of functools.cache
+            if _package(getattr(value, "__module__", None) or "") in _FRAMEWORKS:
+                return ()
+            self._watch(value)
+            return ((each, True) for each in gc.get_referents(value))
+        _reject_programs(cls.__module__)
+        if _package(cls.__module__) in _FRAMEWORKS:
+            return ((each, False) for each in gc.get_referents(value))
+        if is_shared or self._is_users(cls.__module__):
+            if not all(map(_is_transparent, cls.__mro__)):
+                raise _Unwatchable(f"the machine's code uses a shared {cls.__name__} object")
+            getattr(value, "__dict__", None)  # creating it later would look like a change
+            if cls not in (tuple, frozenset, MethodType):
+                self._watch(value)
+            return ((each, True) for each in gc.get_referents(value))
+        self._note_unread(cls.__module__)
+        return ((each, False) for each in gc.get_referents(value) if cls in _TRANSPARENT)
+
+    def _wraps_users_code(self, function: FunctionType) -> bool:
+        module = function.__module__  # functools.wraps copies it
+        return hasattr(function, "__wrapped__") and bool(module) and self._is_users(module)
+
+    def _visit_class(self, cls: type) -> Iterator[object]:
+        if self._is_users(cls.__module__):
+            self._watch(gc.get_referents(vars(cls))[0])
+            self.defined.update(vars(cls))
+            yield from cls.__bases__
+            for name, member in vars(cls).items():
+                if not name.startswith(_FRAMEWORK_ATTRIBUTES) and name != "__annotations__":
+                    yield member
+        else:
+            self._note_unread(cls.__module__)
+
+    def _note_unread(self, module: str) -> None:
+        if not is_known_library(module):
+            self.has_unread_code = True
+            self.unread_modules.add(module)
+
+    def _library_name(self, value: Any) -> str:
+        """Return the name that a library gives to this function or class, or else ""."""
+        if value is os.environ:
+            return "environ"
+        is_named = isinstance(value, type) or isroutine(value)
+        if not is_named or self._is_users(getattr(value, "__module__", None) or "builtins"):
+            return ""
+        return getattr(value, "__name__", "")
+
+    def _names_used(self, function: FunctionType, code: CodeType) -> Iterator[str]:
+        """Yield the ``names`` in some code of a function, and note the attributes that it reads."""
+        owner = function.__qualname__.rpartition(".")[0]
+        is_method = any(
+            each.__qualname__ == owner
+            and type(vars(each).get(function.__name__)) is not staticmethod
+            for each in self._classes
+        )
+        receiver = function.__code__.co_varnames[:1] if is_method else ()
+        bases = [each for each in self._classes if not self._is_users(each.__module__)]
+        operations = (each for each in _instructions(code) if each.opname != "COPY")
+        for previous, operation in pairwise(operations):
+            name = operation.argval
+            if operation.opname in ("LOAD_ATTR", "LOAD_METHOD"):
+                self.attributes.add(name)
+            elif operation.opname == "IMPORT_NAME":
+                self._note_unread(name)
+            elif operation.opname == "KW_NAMES":  # up to Python 3.12
+                self.keywords.update(code.co_consts[operation.arg or 0])
+            elif operation.opname == "CALL_KW" and type(previous.argval) is tuple:
+                self.keywords.update(previous.argval)
+            if operation.opname == "LOAD_GLOBAL":
+                yield self._library_name(function.__globals__.get(name, vars(builtins).get(name)))
+            elif operation.opcode in dis.hasname and not operation.opname.startswith("STORE_"):
+                # From Python 3.13, one operation can load two variables.
+                loaded = (
+                    previous.argval[-1:] if type(previous.argval) is tuple else (previous.argval,)
+                )
+                is_own = is_method and loaded == receiver and not name.startswith("_wavetank")
+                if not is_own or any(hasattr(each, name) for each in bases):
+                    yield name
+
+    def _visit_function(self, function: FunctionType) -> Iterator[object]:
+        codes = list(with_nested_code(function.__code__))
+        names = {name for each in codes for name in each.co_names}
+        used = {name for each in codes for name in self._names_used(function, each)}
+        self.names |= used
+        self.has_unread_code |= not used.isdisjoint(CODE_LOADERS)
+        yield from (
+            constant
+            for each in codes
+            for constant in each.co_consts
+            if type(constant) in (str, tuple)
+        )
+        self.picks_items = self.picks_items or any(map(_picks_items, codes))
+        if external := used & _EXTERNAL_NAMES:
+            self.obstacle = self.obstacle or f"{function.__qualname__} uses {min(external)}"
+        yield from (function.__defaults__, function.__kwdefaults__, *(function.__closure__ or ()))
+        self._watch(vars(function))
+        yield from (each for name, each in vars(function).items() if "hypothesis" not in name)
+        # A function may import a module itself, which leaves only the name in its code.
+        modules = [sys.modules[name] for name in sorted(names) if name in sys.modules]
+        spaces = [function.__globals__]
+        spaces += (vars(each) for each in modules if self._is_users(each.__name__))
+        for space in spaces:
+            if (id(space), True) not in self._seen:
+                self._seen[id(space), True] = space
+                self._watch(space)
+            if space is not function.__globals__:
+                self.defined |= names & space.keys()
+            for name in sorted(names & space.keys()):
+                value = space[name]
+                is_module = issubclass(type(value), ModuleType)
+                origin = value.__name__ if is_module else getattr(value, "__module__", None)
+                if type(origin) is str and _package(origin) in _EXTERNAL_PACKAGES:
+                    obstacle = f"{function.__qualname__} uses {_package(origin)}"
+                    self.obstacle = self.obstacle or obstacle
+                elif not (is_module and self._is_users(value.__name__)):
+                    yield value
+                elif not any(vars(value) is s for s in spaces):
+                    spaces.append(vars(value))
+
+
+def _package(module: str) -> str:
+    return module.partition(".")[0]
+
+
+def _reject_programs(module: str) -> None:
+    if module.startswith("wavetank.programs."):
+        raise _Unwatchable("the machine runs other programs")
+
+
+def _is_transparent(cls: type) -> bool:
+    """Return whether a class keeps no state in C, where it could change unnoticed."""
+    is_native = cls.__flags__ & _IMMUTABLE_TYPE_FLAG or _package(cls.__module__) == "_random"
+    return cls in _TRANSPARENT or not is_native or _package(cls.__module__) == "typing"
+
+
+@lru_cache(maxsize=512)
+def _instructions(code: CodeType) -> tuple[dis.Instruction, ...]:
+    return tuple(dis.get_instructions(code))
+
+
+def _picks_items(code: CodeType) -> bool:
+    """From Python 3.14, a subscript is a binary operation with the argument ``[]``."""
+    operations = _instructions(code)
+    return any(each.opname in _PICKING_OPERATIONS or each.argrepr == "[]" for each in operations)
+
+
+def capture_output() -> Callable[[], bool]:
+    """Discard all later printing, logging and warnings. Return a test of whether there was any."""
+    sys.stdout = sys.stderr = output = io.StringIO()
+
+    def note(*_args: object, **_kwargs: object) -> None:
+        output.write("a warning or a log record")
+
+    warnings.showwarning = note
+    logging.Logger.handle = note  # type: ignore[method-assign]
+    return lambda: output.tell() > 0

@@ -1,0 +1,241 @@
+"""Reads the source of a user's tests, to tell a definition that nothing uses from a helper.
+
+Nothing here imports or runs that code.
+"""
+
+from __future__ import annotations
+
+import ast
+import dis
+import linecache
+import os
+import sys
+from collections.abc import Callable, Iterator
+from functools import lru_cache
+from itertools import chain
+from pathlib import Path
+from types import CodeType, FrameType, SimpleNamespace
+from typing import Any
+
+from wavetank.core.modules.imported_files import file_of_module
+
+_PROJECT_MARKERS = ("pyproject.toml", "pytest.ini", "setup.cfg", "tox.ini", ".git")
+_SKIPPED_FOLDERS = ("__pycache__", "node_modules", "site-packages")
+
+
+def parse_file(file: str) -> ast.Module:
+    """Return the syntax tree of a file. It is empty if the file cannot be read or parsed."""
+    linecache.checkcache(file)
+    return _parse("".join(linecache.getlines(file)))
+
+
+@lru_cache(maxsize=64)
+def _parse(text: str) -> ast.Module:
+    try:
+        return ast.parse(text)
+    except (SyntaxError, ValueError, RecursionError):
+        return ast.Module([], [])
+
+
+def class_definition(cls: type) -> ast.ClassDef | None:
+    """Return the ``class`` statement of a class, or None if it was made in another way."""
+    node: ast.AST | None = parse_file(file_of_module(cls.__module__))
+    for name in cls.__qualname__.replace(".<locals>", "").split("."):
+        found = (each for each in _definitions_in(node) if each.name == name) if node else ()
+        node = next(reversed(list(found)), None)
+    return node if isinstance(node, ast.ClassDef) else None
+
+
+def _definitions_in(scope: ast.AST) -> Iterator[ast.ClassDef | ast.FunctionDef]:
+    for child in ast.iter_child_nodes(scope):
+        if isinstance(child, ast.ClassDef | ast.FunctionDef):
+            yield child
+        elif isinstance(child, ast.stmt):
+            yield from _definitions_in(child)
+
+
+def function_at(file: str, line: int) -> ast.FunctionDef | None:
+    """Return the function that begins on this line, which is that of its first decorator."""
+    for node in ast.walk(parse_file(file)):
+        if isinstance(node, ast.FunctionDef):
+            first = min((each.lineno for each in node.decorator_list), default=node.lineno)
+            if first == line:
+                return node
+    return None
+
+
+def with_called_functions(file: str, root: ast.AST) -> Iterator[ast.AST]:
+    """Yield all nodes of a definition, and of the functions of its module that it refers to."""
+    functions = {f.name: f for f in parse_file(file).body if isinstance(f, ast.FunctionDef)}
+    pending = [root]
+    while pending:
+        for node in ast.walk(pending.pop()):
+            yield node
+            if isinstance(node, ast.Name) and node.id in functions:
+                pending.append(functions.pop(node.id))
+
+
+def assert_statement_at(file: str, line: int) -> str | None:
+    """Return the ``assert`` that spans this line and others, on one line, or None."""
+    for node in ast.walk(parse_file(file)):
+        last = getattr(node, "end_lineno", None) or 0
+        if isinstance(node, ast.Assert) and node.lineno <= line <= last and node.lineno < last:
+            return f"assert {ast.unparse(node.test)}"
+    return None
+
+
+def is_library_class(cls: type) -> bool:
+    """Return whether a class is from wavetank, Hypothesis or Python, and not the user's."""
+    package = cls.__module__.partition(".")[0]
+    return cls is not SimpleNamespace and package in (
+        "wavetank",
+        "hypothesis",
+        "typing",
+        "builtins",
+        "abc",
+        "unittest",
+    )
+
+
+def is_read_by_user(name: str, machine: type) -> bool:
+    """Return whether a class's modules read an attribute of this name, or its body the name."""
+    classes = [each for each in machine.__mro__ if not is_library_class(each)]
+    modules = (ast.walk(parse_file(file)) for file in files_of(classes))
+    bodies = (ast.walk(each) for each in filter(None, map(class_definition, classes)))
+    return any(
+        isinstance(node, kind) and isinstance(node.ctx, ast.Load) and last_name(node) == name
+        for kind, trees in ((ast.Attribute, modules), (ast.Name, bodies))
+        for nodes in trees
+        for node in nodes
+    )
+
+
+def is_indexed_by_user(name: str, machine: type) -> bool:
+    """Return whether a class's modules take one item from an attribute of this name."""
+    return any(
+        isinstance(node, ast.Subscript) and last_name(node.value) == name
+        for file in files_of([each for each in machine.__mro__ if not is_library_class(each)])
+        for node in ast.walk(parse_file(file))
+    )
+
+
+@lru_cache(maxsize=256)
+def collection_at(file: str, line: int) -> ast.AST | None:
+    """Return the outermost dict or list that is written on this line."""
+    for node in ast.walk(parse_file(file)):
+        is_collection = isinstance(node, ast.Dict | ast.DictComp | ast.List | ast.ListComp)
+        if is_collection and vars(node)["lineno"] <= line <= vars(node)["end_lineno"]:
+            return node
+    return None
+
+
+def files_of(classes: list[type]) -> list[str]:
+    """Return the files that define these classes."""
+    return list(filter(None, dict.fromkeys(file_of_module(each.__module__) for each in classes)))
+
+
+def unread_globals(module: str, is_wanted: Callable[[str, Any], bool]) -> list[tuple[str, Any]]:
+    """Return the wanted variables that a module defines, and neither it nor an importer reads."""
+    file = file_of_module(module)
+    tree, values = parse_file(file), getattr(sys.modules.get(module), "__dict__", {})
+    return [
+        (name, values[name])
+        for name in dict.fromkeys(filter(None, map(defined_name, tree.body)))
+        if name in values and is_wanted(name, values[name])
+        if not any(is_name_read(name, each) for each in chain([tree], importers_of(file)))
+    ]
+
+
+def defined_name(statement: ast.stmt) -> str:
+    """Return the name that a ``def`` or a simple assignment binds, or ""."""
+    if isinstance(statement, ast.Assign | ast.AnnAssign) and statement.value is not None:
+        target = statement.targets[0] if isinstance(statement, ast.Assign) else statement.target
+        return target.id if isinstance(target, ast.Name) else ""
+    return statement.name if isinstance(statement, ast.FunctionDef) else ""
+
+
+def is_name_read(name: str, tree: ast.AST) -> bool:
+    """Return whether code reads or imports a variable or an attribute of this name."""
+    return any(
+        node.name == name
+        if isinstance(node, ast.alias)
+        else last_name(node) == name and isinstance(getattr(node, "ctx", None), ast.Load)
+        for node in ast.walk(tree)
+    )
+
+
+def importers_of(file: str) -> Iterator[ast.Module]:
+    """Yield the other files of the project that import this one, whether or not they are loaded."""
+    path = Path(file).resolve()
+    name = _module_name(path)
+    for other in _python_files(_project_folder(path)):
+        try:
+            is_candidate = other != path and other.is_file() and name.encode() in other.read_bytes()
+        except OSError:
+            continue
+        if is_candidate and name in _imported_names(tree := parse_file(str(other))):
+            yield tree
+
+
+def helpers_of(file: str) -> Iterator[ast.Module]:
+    """Yield the project's files that this one imports, and the ``conftest.py`` files above it."""
+    path, imported = Path(file).resolve(), _imported_names(parse_file(file))
+    for other in _python_files(_project_folder(path)):
+        is_conftest = other.name == "conftest.py" and other.parent in path.parents
+        if (is_conftest or _module_name(other) in imported) and other.is_file():
+            yield parse_file(str(other))
+
+
+def _module_name(path: Path) -> str:
+    return path.parent.name if path.stem == "__init__" else path.stem
+
+
+def _project_folder(path: Path) -> Path:
+    for folder in path.parents:
+        if any((folder / marker).exists() for marker in _PROJECT_MARKERS):
+            return folder
+    return Path.cwd() if path.is_relative_to(Path.cwd()) else path.parent
+
+
+def _python_files(root: Path) -> Iterator[Path]:
+    for folder, subfolders, names in os.walk(root):
+        subfolders[:] = sorted(
+            each for each in subfolders if not each.startswith(".") and each not in _SKIPPED_FOLDERS
+        )
+        yield from (Path(folder, name) for name in sorted(names) if name.endswith(".py"))
+
+
+def _imported_names(tree: ast.Module) -> set[str]:
+    """Return each part of each dotted name that a file imports."""
+    names: list[str] = []
+    for node in ast.walk(tree):
+        if isinstance(node, ast.Import | ast.ImportFrom):
+            names += [getattr(node, "module", None) or "", *(each.name for each in node.names)]
+        elif isinstance(node, ast.Call) and "import" in last_name(node.func):
+            names += [str(each.value) for each in node.args if isinstance(each, ast.Constant)]
+    return {part for name in names for part in name.split(".")}
+
+
+def last_name(node: ast.AST) -> str:
+    """Return ``b`` for the expressions ``b`` and ``a.b``, and "" for any other."""
+    if isinstance(node, ast.Attribute):
+        return node.attr
+    return node.id if isinstance(node, ast.Name) else ""
+
+
+def users_frame() -> FrameType:
+    """Return the innermost frame that is not wavetank's."""
+    frame = sys._getframe(1)
+    while frame.f_globals.get("__name__", "").startswith("wavetank.") and frame.f_back:
+        frame = frame.f_back
+    return frame
+
+
+def is_result_used(caller: FrameType) -> bool:
+    """Return whether a frame does anything with the result of the call that it is making."""
+    return _next_operation(caller.f_code, caller.f_lasti) != "POP_TOP"
+
+
+@lru_cache(maxsize=256)
+def _next_operation(code: CodeType, offset: int) -> str:
+    return next(each.opname for each in dis.get_instructions(code) if each.offset > offset)
