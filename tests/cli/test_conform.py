@@ -126,9 +126,9 @@ def test_no_scripts_are_bad_input(
 
 def test_binary_script_is_bad_input(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     path = tmp_path / "binary.txt"
-    path.write_bytes(b"\xff\xfe")
+    path.write_bytes(b"campaign 1\n\xff\xfe")
     assert main(["conform", "raft", str(tmp_path)]) == 2
-    assert capsys.readouterr().err.startswith(f"wavetank: {path}: cannot be read: ")
+    assert capsys.readouterr().err.startswith(f"wavetank: {path}: line 2: not UTF-8")
 
 
 def test_without_a_suite_there_is_help(capsys: pytest.CaptureFixture[str]) -> None:

@@ -73,5 +73,6 @@ def test_a_row_finds_its_mistake(app, mistake):  # noqa: F811
     (row,) = (each for question, each in rows().items() if words in question)
     objects = (owner, service(owner["metadata"]["name"]), *others)
     base = app(*(f"\n{yaml.safe_dump(each)}" for each in objects))
-    attributes = {name: eval(source, vars(stateful)) for name, source in row.items()}
+    public = {name: getattr(stateful, name) for name in stateful.__all__}
+    attributes = {name: eval(source, public) for name, source in row.items()}
     assert violated_claim(type("Row", (base,), attributes)).startswith("claim_")

@@ -100,7 +100,7 @@ def test_non_utf8_stdin_is_bad_input(command: str) -> None:
         capture_output=True,
     )
     assert done.returncode == 2
-    assert b"standard input: not UTF-8 text" in done.stderr
+    assert b"standard input: line 1: not UTF-8 text" in done.stderr
 
 
 @pytest.mark.parametrize("seconds", ["nan", "inf", "-1", "0", "1e30"])
