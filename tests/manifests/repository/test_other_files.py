@@ -29,7 +29,7 @@ def unread_statuses(files):
         (LOCKED, "unavailable"),
         ("U2FsdGVkX1abc\n", "unavailable"),
         ("version https://git-lfs.example.com/spec/v1\nsize 3\n", "unavailable"),
-        ("\0\1\2", "unavailable"),
+        ("\0\1\2\3", "unavailable"),
         ("\0".join(HEAD), "invalid"),
         (HEAD + "a-((name))", "unavailable"),
         (HEAD + "your name", "unavailable"),
