@@ -241,6 +241,21 @@ def test_a_failure_under_other_options_is_not_reported(app, database):
     assert not entries(database)
 
 
+def test_parametrized_tests_of_equally_named_classes_keep_their_own_records(
+    app, database, monkeypatch
+):
+    fragile = in_timeline(app)
+    undisturbed = in_timeline(app)
+    undisturbed.faults = {}
+    monkeypatch.setenv("PYTEST_CURRENT_TEST", "test_web.py::test_web[crash_node] (call)")
+    fails(fragile, database)
+    with monkeypatch.context() as patch:
+        patch.setenv("PYTEST_CURRENT_TEST", "test_web.py::test_web[none] (call)")
+        run(undisturbed, database)
+    fails(fragile, database, phases=ONLY_STORED)
+    assert not any(b"crash_node" in key for key in database.data)
+
+
 def test_a_stored_schedule_gets_only_arguments_that_its_procedure_takes_now(app, database):
     machine = in_schedule(app)
     fails(machine, database)

@@ -8,6 +8,7 @@ also rejects any damaged or foreign entry.
 from __future__ import annotations
 
 import json
+import os
 import re
 from hashlib import sha256
 from typing import Any
@@ -53,7 +54,7 @@ class FailureStore:
         # As in Hypothesis, a blob and --hypothesis-seed switch the database off.
         is_off = test.has_blob or core.global_force_seed is not None
         self._database = None if is_off else wanted.database
-        self._key = f"wavetank {test.machine.__module__}.{test.machine.__qualname__}".encode()
+        self._key = _key_of(test)
 
     def load(self) -> FailureRecord | None:
         """Return the record, if the test may reuse one. Without one, delete what else is there."""
@@ -89,6 +90,16 @@ class FailureStore:
         options = _ADDRESS.sub("", hide_in_message(repr(self._test.options)))
         covered = __version__, options, sorted(self._test.skipped_checks), text
         return sha256(ascii(covered).encode()).digest()[:_CHECKSUM_BYTES] + text
+
+
+def _key_of(test: MachineTest) -> bytes:
+    """Return a key for the class in pytest's present test, since parameters make equal names.
+
+    It is a digest, because the database stores its keys, and a parameter may be a password.
+    """
+    pytest_id = os.environ.get("PYTEST_CURRENT_TEST", "").removesuffix(" (call)")
+    names = pytest_id, test.machine.__module__, test.machine.__qualname__
+    return sha256(ascii(names).encode()).digest()
 
 
 def _shows_secret(case: Any) -> bool:
