@@ -245,15 +245,14 @@ def test_parametrized_tests_of_equally_named_classes_keep_their_own_records(
     app, database, monkeypatch
 ):
     fragile = in_timeline(app)
-    undisturbed = in_timeline(app)
-    undisturbed.faults = {}
-    monkeypatch.setenv("PYTEST_CURRENT_TEST", "test_web.py::test_web[crash_node] (call)")
+    monkeypatch.setenv("PYTEST_CURRENT_TEST", "test_web.py::test_web[fragile] (call)")
     fails(fragile, database)
     with monkeypatch.context() as patch:
-        patch.setenv("PYTEST_CURRENT_TEST", "test_web.py::test_web[none] (call)")
-        run(undisturbed, database)
+        patch.setenv("PYTEST_CURRENT_TEST", "test_web.py::test_web[robust] (call)")
+        patch.setattr(Bug, "is_present", False)
+        run(in_timeline(app), database)
     fails(fragile, database, phases=ONLY_STORED)
-    assert not any(b"crash_node" in key for key in database.data)
+    assert not any(b"fragile" in key for key in database.data)
 
 
 def test_a_stored_schedule_gets_only_arguments_that_its_procedure_takes_now(app, database):
@@ -275,6 +274,30 @@ def test_a_case_that_would_show_a_secret_is_searched_for_instead(app, database, 
     (record,) = entries(database)
     assert b"crash_node" not in record
     fails(machine, database, phases=ONLY_STORED)
+
+
+def test_a_random_run_that_would_show_a_secret_is_searched_for_too(app, database, monkeypatch):
+    monkeypatch.setitem(HIDDEN_IN_TRACES, "is_sequence", "is_sequence")
+    machine = in_random_run(app)
+    fails(machine, database)
+    (record,) = entries(database)
+    assert record.endswith(b"null]")
+    fails(machine, database, phases=ONLY_STORED)
+
+
+def test_a_test_of_only_stored_failures_is_skipped_if_its_record_cannot_be_played(app, database):
+    class Mistaken(app(deployment(replicas=1))):
+        built_in_rules = False
+
+        @rule()
+        def wait(self):
+            assert not Bug.is_present
+            self.run_for(-1)
+
+    fails(Mistaken, database)
+    Bug.repair()
+    with pytest.raises(SkipTest):
+        run(Mistaken, database, phases=ONLY_STORED)
 
 
 def test_without_the_reuse_phase_the_record_is_not_read(app, database, monkeypatch):

@@ -74,15 +74,18 @@ def find_failure(test: MachineTest, wanted: settings) -> SearchFailure | None:
 
     store = FailureStore(test, wanted)
     record = store.load()
+    has_passed_record = False
     for search in searches:
         if record is not None and record.search == search.name:
-            if failure := _repeat(test, wanted, search, record):
-                return failure
+            outcome = _repeat(test, wanted, search, record)
+            if outcome is not None and outcome.is_counterexample:
+                return outcome
+            has_passed_record = outcome is None
             store.clear()
 
     if Phase.generate in wanted.phases:
         return _new_failure(test, wanted, searches, store)
-    if record is None and RANDOM_RUNS in searches:
+    if not has_passed_record and RANDOM_RUNS in searches:
         return RANDOM_RUNS.find(test, wanted)  # Hypothesis repeats a blob, or else skips the test
     return None
 
@@ -103,20 +106,26 @@ def _construct_first_instance(test: MachineTest) -> None:
 def _repeat(
     test: MachineTest, wanted: settings, search: Search, record: FailureRecord
 ) -> SearchFailure | None:
-    """Return the failure of a record. If it has none, leave the test as it was."""
+    """Return the failure of a record, or the error that keeps it from being played.
+
+    Unless that is a counterexample, leave the test as it was.
+    """
     allowed = test.uses.allowed
     test.allow(allowed | record.uses)
     if record.case is None:
-        work = partial(search.find, test, wanted)
+        work = partial(search.find, test, settings(wanted, phases=[Phase.generate]))
     else:
         work = partial(search.repeat, test, record.case)
-    with suppress(BadInput, OutsideSlice):  # the manifests or the code have changed since
+    try:
         failure = _run(test, wanted, search, work)
-        if failure is not None and failure.is_counterexample and not test.uses.has_wrong_start:
-            return failure
-    test.allow(allowed)
-    test.reset_totals()
-    return None
+    except (BadInput, OutsideSlice) as error:  # the manifests or the code have changed since
+        failure = SearchFailure(BadInput(str(error)))
+    if test.uses.has_wrong_start:
+        failure = None
+    if failure is None or not failure.is_counterexample:
+        test.allow(allowed)
+        test.reset_totals()
+    return failure
 
 
 def _new_failure(
