@@ -11,14 +11,10 @@ from hypothesis.errors import InvalidArgument
 from hypothesis.strategies import SearchStrategy
 
 from wavetank.model.interface import Action
-from wavetank.stateful.execution.scripts import (
-    RuleInvocation,
-    ShrinkAttempt,
-)
+from wavetank.stateful.execution.scripts import RuleInvocation, ScriptEntries
 from wavetank.stateful.hypothesis_api.draws import DrawnValues
 from wavetank.stateful.hypothesis_api.strategy_values import simplest_record
-
-ScriptEntries = tuple[Action | RuleInvocation, ...]
+from wavetank.stateful.phases.entry_shrinking import ShrinkAttempt
 
 MAX_SHRINK_PASSES = 3
 """Most passes over all arguments. A simpler value can make an earlier argument simpler too."""
@@ -36,7 +32,8 @@ def shrink_arguments(
     so that its records show the new values.
     """
     for _ in range(MAX_SHRINK_PASSES):
-        before, count = repr(entries), 0
+        before = repr(entries)
+        count = 0
         for position in range(len(entries)):
             for name, index, strategy in _shrinkable_arguments(entries[position], rules):
                 count += 1

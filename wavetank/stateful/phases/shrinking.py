@@ -31,12 +31,13 @@ from wavetank.stateful.execution.scripts import (
     MachineFailure,
     MachineScript,
     RuleInvocation,
-    shrink_entries,
+    ScriptEntries,
 )
 from wavetank.stateful.options.definitions import MachineKind, definitions_of
 from wavetank.stateful.options.machine_setup import OtherCluster
-from wavetank.stateful.phases.argument_shrinking import ScriptEntries, shrink_arguments
+from wavetank.stateful.phases.argument_shrinking import shrink_arguments
 from wavetank.stateful.phases.drawn_assumptions import plainest
+from wavetank.stateful.phases.entry_shrinking import shrink_entries
 from wavetank.stateful.phases.generated_starts import start_generator
 
 if TYPE_CHECKING:
