@@ -9,8 +9,8 @@ from hypothesis import HealthCheck, settings
 from hypothesis.stateful import RuleBasedStateMachine
 
 from wavetank.stateful.hypothesis_api.machine_settings import for_machine
+from wavetank.stateful.hypothesis_api.shrink_phase import without_shrinking
 from wavetank.stateful.options.machine_options import read_option
-from wavetank.stateful.phases.shrinking import without_shrinking
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import MachineClass

@@ -10,8 +10,6 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import TYPE_CHECKING, Any
 
 from attrs import define, field
-from hypothesis import Phase, settings
-from hypothesis.control import current_build_context, currently_in_test_context
 
 from wavetank.core.output.failure_listener import announce_interrupt
 from wavetank.core.runs.fair_schedule import is_fair_work
@@ -92,27 +90,26 @@ class _Shrinker:
     def __init__(self, machine: ModelMachine[Any], found: MachineFailure) -> None:
         self._machine = machine
         self._found = found
-        violated = [each.invariant for each in found.run.findings[:1]] if found.is_built_in else []
+        findings = found.run.findings[:1] if found.is_built_in else ()
+        violated = [each.invariant for each in findings]
         self._session = ShrinkSession(Checker.of(found.run.model, violated))
 
     def shrink(self) -> MachineFailure:
         """Simplify the durations, then the entries and their contents, and last the cluster."""
-        self._found = found = self._with_plainest_draws()
-        entries = self._attempt(_merge_consecutive_waits(found)) if found.fair_time else None
-        entries = entries or self._attempt(found.script.entries)
+        self._found = self._with_plainest_draws()
+        entries = self._first_attempt()
         if entries is None:
-            found.error.add_note("Not shrunk: the run does not repeat on a new machine.")
-            return found
-        entries = self._with_fewest_entries(entries)
-        if split := self._with_split_batches(entries):
-            entries = self._with_fewest_entries(self._attempt(split) or entries)
-        entries = self._with_simplest_injections(entries)
-        rules = self._machine._wavetank.definitions.rules
-        simpler = shrink_arguments(entries, rules, self._attempt, self._new_budget())
-        if repr(simpler) != repr(entries):  # the user's values may not compare
-            entries = self._with_fewest_entries(self._attempt(simpler) or entries)
-        script = self._with_simplest_start(evolve(found.script, entries=entries))
-        return rerun_script(self._machine, script) or found
+            self._found.error.add_note("Not shrunk: the run does not repeat on a new machine.")
+            return self._found
+        for simplify in (
+            self._with_fewest_entries,
+            self._with_split_batches,
+            self._with_simplest_injections,
+            self._with_simplest_arguments,
+        ):
+            entries = simplify(entries)
+        script = self._with_simplest_start(evolve(self._found.script, entries=entries))
+        return rerun_script(self._machine, script) or self._found
 
     def _repeat(self, script: MachineScript) -> MachineFailure | None:
         """Return the failure of a script, if it is of the same kind."""
@@ -145,25 +142,34 @@ class _Shrinker:
         def fails_under(start: Assumptions) -> bool:
             return self._repeat(evolve(found.script, start=start)) is not None
 
-        if (start := plainest(drawn, fails_under)) == drawn:
+        start = plainest(drawn, fails_under)
+        if start == drawn:
             return found
         return rerun_script(self._machine, evolve(found.script, start=start)) or found
+
+    def _first_attempt(self) -> ScriptEntries | None:
+        """Repeat the failure, with merged waits if it allows that."""
+        found = self._found
+        if found.fair_time and (merged := self._attempt(_merge_consecutive_waits(found))):
+            return merged
+        return self._attempt(found.script.entries)
 
     def _with_fewest_entries(self, entries: ScriptEntries) -> ScriptEntries:
         return shrink_entries(entries, self._attempt, self._new_budget())
 
     def _with_split_batches(self, entries: ScriptEntries) -> ScriptEntries:
-        """Return the entries with each batch of requests split into steps, or () without any."""
+        """Split each batch of requests into its steps, and delete those that are not needed."""
         if not steps_of_batches(self._found.run):
-            return ()
-        if (failure := self._repeat(evolve(self._found.script, entries=entries))) is None:
-            return ()
+            return entries
+        failure = self._repeat(evolve(self._found.script, entries=entries))
+        if failure is None or not failure.spans:
+            return entries
         batches = steps_of_batches(failure.run)
         split: list[Action | RuleInvocation] = []
         for span in failure.spans:
             is_batch = isinstance(span.entry, Action) and span.start in batches
             split += batches[span.start] if is_batch else [span.entry]
-        return tuple(split)
+        return self._with_fewest_entries(self._attempt(split) or entries)
 
     def _with_simplest_injections(self, entries: ScriptEntries) -> ScriptEntries:
         """Simplify what is injected inside the calls, for as long as the failure remains."""
@@ -174,6 +180,14 @@ class _Shrinker:
                     if (failing := self._attempt(simpler.entries)) is not None:
                         return self._with_simplest_injections(failing)
         return entries
+
+    def _with_simplest_arguments(self, entries: ScriptEntries) -> ScriptEntries:
+        """Simplify the arguments of the calls, which may make further entries unnecessary."""
+        rules = self._machine._wavetank.definitions.rules
+        simpler = shrink_arguments(entries, rules, self._attempt, self._new_budget())
+        if repr(simpler) == repr(entries):  # the user's values may not compare
+            return entries
+        return self._with_fewest_entries(self._attempt(simpler) or entries)
 
     def _with_simplest_start(self, script: MachineScript) -> MachineScript:
         """Return the script with the simplest start from which all of it runs and fails alike."""
@@ -232,31 +246,3 @@ def _merge_consecutive_waits(found: MachineFailure) -> Iterator[Action | RuleInv
 
 def _wait(seconds: int) -> list[Action]:
     return [PassTime(seconds)] if seconds else []
-
-
-def without_shrinking(wanted: settings) -> settings:
-    """Return the settings without Hypothesis's shrink and explain phases."""
-    left_out = (Phase.shrink, Phase.explain)
-    return settings(wanted, phases=[phase for phase in wanted.phases if phase not in left_out])
-
-
-_suspended_phases: dict[int, Any] = {}
-
-
-def stop_hypothesis_shrinking() -> bool:
-    """Keep Hypothesis from shrinking a failure again. Return whether this is its final run.
-
-    Users' own settings include the shrink phase, which would take minutes and gain nothing. It is
-    removed from the running test's settings at the first failure, and restored in the final run.
-    Hypothesis has no public way to do that; without its private attribute, failing is just slower.
-    """
-    if not currently_in_test_context():
-        return True
-    active: Any = settings.default
-    is_final = bool(getattr(current_build_context(), "is_final", False))
-    if is_final and id(active) in _suspended_phases:
-        vars(active)["_phases"] = _suspended_phases.pop(id(active))
-    elif not is_final and Phase.shrink in active.phases and "_phases" in vars(active):
-        _suspended_phases[id(active)] = active.phases
-        vars(active)["_phases"] = without_shrinking(active).phases
-    return is_final
