@@ -15,7 +15,7 @@ from wavetank.programs.kubernetes.component import CannotJudge
 from wavetank.programs.kubernetes.recovery import run_recovery_phase
 from wavetank.programs.kubernetes.reenactment import ControlRunMode, RealComponentReplay
 from wavetank.programs.kubernetes.turns import TurnBasedRealRun
-from wavetank.stateful.execution.script_replay import repeat_call_if_enabled
+from wavetank.stateful.execution.direct_calls import repeat_call_if_enabled
 from wavetank.stateful.execution.scripts import InvalidScript, RuleInvocation
 from wavetank.stateful.execution.step_runners import UncachedStepRunner
 from wavetank.stateful.hypothesis_api.contexts import run_in_hypothesis_test

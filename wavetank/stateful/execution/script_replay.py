@@ -5,40 +5,35 @@ Shrinking, saved traces, timelines and the ``tank_simulation`` fixture call rule
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable
 from contextlib import AbstractContextManager
 from contextvars import ContextVar
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from attrs import evolve
-from hypothesis import strategies as st
 from hypothesis.errors import UnsatisfiedAssumption
 
 from wavetank.core.context_variables import setting
 from wavetank.core.errors import errors_at
 from wavetank.model.interface import Action
 from wavetank.search.reduction.reads import OutsideSlice
+from wavetank.stateful.execution.direct_calls import (
+    call_without_hypothesis,
+    missing_initializers,
+    repeat_call_if_enabled,
+)
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.execution.recovery import end_run
-from wavetank.stateful.execution.rule_places import PlaceList
-from wavetank.stateful.execution.run_arguments import Argument
 from wavetank.stateful.execution.run_failures import failure_from
 from wavetank.stateful.execution.scripts import (
-    CallNotEnabled,
     InvalidScript,
     MachineFailure,
     MachineScript,
     RuleInvocation,
-    RuleLog,
     is_test_failure,
 )
 from wavetank.stateful.hypothesis_api.overhead import reset_hypothesis_targets
-from wavetank.stateful.hypothesis_api.strategy_values import (
-    example_records,
-)
 from wavetank.stateful.options.definitions import MachineKind, definitions_of
 from wavetank.stateful.options.machine_options import MachineOptions, read_machine_options
-from wavetank.stateful.pass_warnings import holds
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine
@@ -109,40 +104,6 @@ def rerun_script(
         reset_hypothesis_targets()
 
 
-def list_places(machine: ModelMachine[Any], script: MachineScript) -> PlaceList | None:
-    """Return the places of the call with which a script ends, if it returns."""
-    log = log_of_last_call(machine, script)
-    return None if log is None else log.place_list
-
-
-def log_of_last_call(machine: ModelMachine[Any], script: MachineScript) -> RuleLog | None:
-    """Run a script, and return the log of the call with which it ends, with the places in it."""
-    executions: list[Execution[Any]] = []
-
-    def watch(instance: ModelMachine[Any]) -> None:
-        instance._wavetank.calls.watch()
-        executions.append(instance._wavetank)
-
-    rerun_script(machine, evolve(script, ends=False), on_start=watch)
-    spans = (each for each in executions[0].spans if each.entry == script.entries[-1])
-    return next((each.log for each in spans if each.log is not None), None)
-
-
-def why_last_call_is_not_made(machine: ModelMachine[Any], script: MachineScript) -> str:
-    """Run a script. Return why the call with which it ends is not made in full, or ""."""
-    instance = new_replay_machine(machine, script)
-    execution = instance._wavetank
-    try:
-        failure, _ = run_script_on_new_machine(instance, evolve(script, ends=False))
-    except InvalidScript as error:
-        return str(error)
-    finally:
-        reset_hypothesis_targets()
-    if any(each.entry == script.entries[-1] for each in execution.spans):
-        return ""
-    return f"{failure.name} fails" if failure else execution.calls.first_skipped
-
-
 def run_script_on_new_machine(
     machine: ModelMachine[Any],
     script: MachineScript,
@@ -159,7 +120,7 @@ def run_script_on_new_machine(
     try:
         execution.begin_script()
         execution.check_invariants()
-        for entry in (*_missing_initializers(machine, script), *script.entries):
+        for entry in (*missing_initializers(machine, script), *script.entries):
             if isinstance(entry, RuleInvocation):
                 is_done = repeat_call_if_enabled(machine, entry)
             else:
@@ -199,68 +160,5 @@ def initialize_without_hypothesis(machine: ModelMachine[Any]) -> None:
     machine._wavetank.begin_script()
     machine._wavetank.check_invariants()
     with errors_at(type(machine).__name__, InvalidScript):
-        for call in _missing_initializers(machine, MachineScript(())):
+        for call in missing_initializers(machine, MachineScript(())):
             call_without_hypothesis(machine, call, {})
-
-
-def simplest_initializers(machine: ModelMachine[Any]) -> Iterator[RuleInvocation]:
-    """Yield a call of each initializer with its simplest arguments, or raise ``InvalidScript``."""
-    own = machine._wavetank.definitions
-    for name in sorted(own.initializers):
-        strategies = own.rules[name].arguments
-        if type(st.data()) in map(type, strategies.values()):
-            raise InvalidScript(f"@initialize {name} takes st.data()")
-        examples = {key: example_records(each) for key, each in strategies.items()}
-        if not all(examples.values()):
-            raise InvalidScript("an argument of @initialize needs a running test")
-        yield RuleInvocation(name, {key: each[0] for key, each in examples.items()})
-
-
-def _missing_initializers(
-    machine: ModelMachine[Any], script: MachineScript
-) -> Iterator[RuleInvocation]:
-    """Yield calls of the initializers that the script lacks; every run needs them all."""
-    called = {entry.rule for entry in script.entries if isinstance(entry, RuleInvocation)}
-    for name in sorted(machine._wavetank.definitions.initializers - called):
-        if machine._wavetank.definitions.rules[name].arguments:
-            raise InvalidScript(f"the arguments of @initialize {name} are unknown")
-        yield RuleInvocation(name, {})
-
-
-def repeat_call_if_enabled(machine: ModelMachine[Any], call: RuleInvocation) -> bool:
-    """Repeat a call if Hypothesis could make it now. Return whether it was made."""
-    try:
-        arguments = _arguments_for(machine, call)
-    except CallNotEnabled as reason:
-        machine._wavetank.calls.note_skipped(str(reason))
-        return False
-    call_without_hypothesis(machine, call, arguments)
-    return True
-
-
-def _arguments_for(machine: ModelMachine[Any], call: RuleInvocation) -> dict[str, Argument]:
-    """Return this run's arguments for a call, or raise ``CallNotEnabled``."""
-    execution = machine._wavetank
-    rule = execution.definitions.rules[call.rule]
-    if set(call.arguments) != set(rule.arguments):
-        raise InvalidScript(f"rule {call.rule} now takes other arguments")
-    bundles = execution.arguments.bundles
-    for each in rule.bundles:  # a precondition may rely on these
-        if not bundles.contents(each.name):
-            raise CallNotEnabled(f"the Bundle {each.name} is empty")
-    if not all(holds(machine, each, machine) for each in rule.preconditions):
-        raise CallNotEnabled(f"the precondition of {call.rule} is false")
-    return execution.arguments.repeat_all(call, rule.arguments)
-
-
-def call_without_hypothesis(
-    machine: ModelMachine[Any], planned: RuleInvocation, arguments: Mapping[str, Argument]
-) -> None:
-    """Make a call, add its result to the Bundles that it targets, and check the invariants."""
-    execution = machine._wavetank
-    rule = execution.definitions.rules[planned.rule]
-    call = execution.arguments.record_call(planned, arguments)
-    values = {name: each.value for name, each in arguments.items()}
-    result = execution.call_rule(call, rule.function, values)
-    execution.arguments.bundles.add_result(call, rule.targets, result)
-    execution.check_invariants()

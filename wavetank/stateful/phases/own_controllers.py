@@ -41,11 +41,8 @@ from wavetank.search.hunts.controller_search import (
     widened,
 )
 from wavetank.search.walks.multi_config_walk import MultiConfigWalk
-from wavetank.stateful.execution.script_replay import (
-    new_replay_machine,
-    run_script_on_new_machine,
-    simplest_initializers,
-)
+from wavetank.stateful.execution.direct_calls import simplest_initializers
+from wavetank.stateful.execution.script_replay import new_replay_machine, run_script_on_new_machine
 from wavetank.stateful.execution.scripts import (
     InvalidScript,
     MachineFailure,

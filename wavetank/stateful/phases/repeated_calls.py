@@ -12,7 +12,7 @@ from hypothesis.errors import FailedHealthCheck
 
 from wavetank.core.errors import BadInput
 from wavetank.core.secrets.secret_texts import hide_in_message
-from wavetank.stateful.execution.script_replay import why_last_call_is_not_made
+from wavetank.stateful.execution.last_call import why_last_call_is_not_made
 from wavetank.stateful.execution.scripts import MachineScript, RuleInvocation
 
 if TYPE_CHECKING:

@@ -18,7 +18,7 @@ from hypothesis import settings
 from wavetank.model.interface import Action
 from wavetank.search.timelines.target import has_liveness_claims
 from wavetank.search.timelines.timeline import RuleChoice, decode_call, encode_call
-from wavetank.stateful.execution.script_replay import simplest_initializers
+from wavetank.stateful.execution.direct_calls import simplest_initializers
 from wavetank.stateful.execution.scripts import (
     InvalidScript,
     MachineFailure,

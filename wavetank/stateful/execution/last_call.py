@@ -1,0 +1,55 @@
+"""Runs a script to learn what happens in the call with which it ends."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any
+
+from attrs import evolve
+
+from wavetank.search.reduction.reads import OutsideSlice
+from wavetank.stateful.execution.rule_places import PlaceList
+from wavetank.stateful.execution.script_replay import new_replay_machine, run_script_on_new_machine
+from wavetank.stateful.execution.scripts import (
+    InvalidScript,
+    MachineScript,
+    RuleLog,
+)
+from wavetank.stateful.hypothesis_api.overhead import reset_hypothesis_targets
+
+if TYPE_CHECKING:
+    from wavetank.stateful.base import ModelMachine
+
+
+def list_places(machine: ModelMachine[Any], script: MachineScript) -> PlaceList | None:
+    """Return the places of the call with which a script ends, if it returns."""
+    log = log_of_last_call(machine, script)
+    return None if log is None else log.place_list
+
+
+def log_of_last_call(machine: ModelMachine[Any], script: MachineScript) -> RuleLog | None:
+    """Run a script, and return the log of the call with which it ends, with the places in it."""
+    unended = evolve(script, ends=False)
+    instance = new_replay_machine(machine, unended)
+    execution = instance._wavetank
+    execution.calls.watch()
+    with suppress(InvalidScript, OutsideSlice):
+        run_script_on_new_machine(instance, unended)
+    reset_hypothesis_targets()
+    spans = (each for each in execution.spans if each.entry == script.entries[-1])
+    return next((each.log for each in spans if each.log is not None), None)
+
+
+def why_last_call_is_not_made(machine: ModelMachine[Any], script: MachineScript) -> str:
+    """Run a script. Return why the call with which it ends is not made in full, or ""."""
+    instance = new_replay_machine(machine, script)
+    execution = instance._wavetank
+    try:
+        failure, _ = run_script_on_new_machine(instance, evolve(script, ends=False))
+    except InvalidScript as error:
+        return str(error)
+    finally:
+        reset_hypothesis_targets()
+    if any(each.entry == script.entries[-1] for each in execution.spans):
+        return ""
+    return f"{failure.name} fails" if failure else execution.calls.first_skipped
