@@ -17,7 +17,8 @@ from claims.witness import CLAIMS
 from wavetank.engine.timelines import first_failure, new_timeline_search
 from wavetank.search.lineage.search import LineageSearch
 from wavetank.stateful.execution.script_replay import new_machine_of_class
-from wavetank.stateful.phases.context import MachineTest, running
+from wavetank.stateful.phases.context import MachineTest
+from wavetank.stateful.phases.current_test import running
 from wavetank.stateful.phases.timelines import MachineClient
 
 LINEAGE_STEPS = 5000

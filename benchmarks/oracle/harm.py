@@ -19,7 +19,8 @@ from wavetank.stateful.execution.direct_calls import call_without_hypothesis
 from wavetank.stateful.execution.script_replay import new_machine_of_class
 from wavetank.stateful.execution.scripts import RuleInvocation
 from wavetank.stateful.options.definitions import definitions_of
-from wavetank.stateful.phases.context import MachineTest, running
+from wavetank.stateful.phases.context import MachineTest
+from wavetank.stateful.phases.current_test import running
 
 TARGETS = 4
 SECONDS_AFTER = 45

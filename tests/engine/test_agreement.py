@@ -24,7 +24,8 @@ from wavetank.engine.search_order import SearchOrder
 from wavetank.engine.timelines import play_search
 from wavetank.stateful import KubeMachine, WeakPassWarning, operations_finish
 from wavetank.stateful.execution.script_replay import new_template_machine
-from wavetank.stateful.phases.context import MachineTest, running
+from wavetank.stateful.phases.context import MachineTest
+from wavetank.stateful.phases.current_test import running
 from wavetank.stateful.phases.timelines import MachineClient
 
 

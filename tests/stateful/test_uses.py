@@ -29,7 +29,8 @@ from wavetank.stateful.hypothesis_api.contexts import run_in_hypothesis_test
 from wavetank.stateful.pass_warnings import restart_causes
 from wavetank.stateful.passes.statistics import pop_totals
 from wavetank.stateful.phases.claim_state import ClaimState
-from wavetank.stateful.phases.context import MachineTest, running
+from wavetank.stateful.phases.context import MachineTest
+from wavetank.stateful.phases.current_test import running
 from wavetank.stateful.phases.remote_timelines import RemoteTest
 from wavetank.stateful.phases.timelines import MachineClient
 from wavetank.stateful.runner import run_machine_test

@@ -24,7 +24,8 @@ from wavetank.search.assumptions.assumptions import Assumptions
 from wavetank.search.assumptions.leaders import ROLE_TITLES, LeaderSpace
 from wavetank.stateful import FullMachine, KubeMachine
 from wavetank.stateful.execution.script_replay import new_machine_of_class
-from wavetank.stateful.phases.context import MachineTest, cluster_of_trace, running
+from wavetank.stateful.phases.context import MachineTest
+from wavetank.stateful.phases.current_test import cluster_of_trace, running
 from wavetank.stateful.phases.drawn_assumptions import draw_assumptions
 
 ZONES = {"a": "zone-a", "b": "zone-b", "c": "zone-c"}

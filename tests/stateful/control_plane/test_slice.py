@@ -12,7 +12,8 @@ from wavetank import ControlPlaneConfig
 from wavetank.engine.slices import ETCD_SLICE
 from wavetank.search.reduction.reads import OutsideSlice
 from wavetank.stateful import RunbookMachine, controllers_reconcile, procedure, writes_succeed
-from wavetank.stateful.phases.context import MachineTest, running
+from wavetank.stateful.phases.context import MachineTest
+from wavetank.stateful.phases.current_test import running
 from wavetank.stateful.phases.timelines import MachineClient
 
 pytestmark = pytest.mark.slow

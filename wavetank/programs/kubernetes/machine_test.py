@@ -42,7 +42,8 @@ from wavetank.stateful.passes.statistics import (
     count_user_code,
     counting_totals,
 )
-from wavetank.stateful.phases.context import MachineTest, current_test
+from wavetank.stateful.phases.context import MachineTest
+from wavetank.stateful.phases.current_test import current_test
 from wavetank.stateful.phases.real_components import (
     checker_for_real_programs,
     manifests_digest,

@@ -52,10 +52,15 @@ def run_in_hypothesis_test(work: Callable[[], T], wanted: settings | None = None
     return outcome.result(timeout=0)
 
 
+def hypothesis_test_function() -> Any:
+    """Return the function with ``@given`` that Hypothesis is running, or None."""
+    context = current_build_context() if currently_in_test_context() else None
+    return getattr(context, "wrapped_test", None)
+
+
 def machine_factory_of_test() -> Any:
     """Return the class or function that Hypothesis is running as a state machine, or None."""
-    context = current_build_context() if currently_in_test_context() else None
-    handle = getattr(getattr(context, "wrapped_test", None), "hypothesis", None)
+    handle = getattr(hypothesis_test_function(), "hypothesis", None)
     test = getattr(handle, "inner_test", None)
     names = getclosurevars(test).nonlocals if isfunction(test) else {}
     return names.get("state_machine_factory")

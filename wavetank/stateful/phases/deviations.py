@@ -24,7 +24,8 @@ from wavetank.stateful.execution.scripts import is_test_failure
 from wavetank.stateful.options.definitions import definitions_of
 from wavetank.stateful.passes.statistics import MachineTotals
 from wavetank.stateful.phases.case_failures import SearchFailure
-from wavetank.stateful.phases.context import MachineTest, running
+from wavetank.stateful.phases.context import MachineTest
+from wavetank.stateful.phases.current_test import running
 from wavetank.stateful.phases.searches import find_failure
 from wavetank.stateful.phases.stored_uses import replay_trace_widening
 from wavetank.stateful.traces.machine_traces import add_section

@@ -55,7 +55,7 @@ from wavetank.stateful.options.other_configs import hunt_steps_of
 from wavetank.stateful.pass_warnings import warn_if_test_passes
 from wavetank.stateful.passes.run_counts import RunCounts
 from wavetank.stateful.phases.case_failures import CaseFailure, SearchFailure
-from wavetank.stateful.phases.context import running
+from wavetank.stateful.phases.current_test import running
 from wavetank.stateful.phases.walks import continue_run, encode_run, runs_within, shrunk_violation
 
 if TYPE_CHECKING:

@@ -21,7 +21,8 @@ from wavetank.core.runs.step_cache import StepCache
 from wavetank.invariants.invariant import is_user_declared
 from wavetank.model.digest import make_caching_digest
 from wavetank.stateful.hypothesis_api.contexts import run_in_hypothesis_test
-from wavetank.stateful.phases.context import MachineTest, running
+from wavetank.stateful.phases.context import MachineTest
+from wavetank.stateful.phases.current_test import running
 from wavetank.stateful.phases.timeline_instances import shared_state_of, start_worker
 from wavetank.stateful.uses import NO_USE, Use
 from wavetank.stateful.workers.reports import PassReport

@@ -13,7 +13,7 @@ from wavetank.stateful.execution.script_replay import (
     script_replay_context,
 )
 from wavetank.stateful.execution.scripts import MachineFailure, MachineScript, RuleInvocation
-from wavetank.stateful.phases.context import current_test, running
+from wavetank.stateful.phases.current_test import current_test, running
 from wavetank.stateful.phases.report import attach_counterexample
 from wavetank.stateful.phases.shrinking import shrink_failure
 from wavetank.stateful.phases.stored_uses import replay_widening

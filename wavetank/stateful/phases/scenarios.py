@@ -76,8 +76,7 @@ def _fails(test: MachineTest, outcome: ScenarioOutcome) -> bool:
 
 
 def _failed_run(test: MachineTest, start: RunStart, *, ends: bool) -> CaseFailure | None:
-    fair_time = test.definitions.wants_fair_time(test.options)
-    script = MachineScript(start.opening, ends, start, fair_time, is_search=ends)
+    script = MachineScript(start.opening, ends, start, test.wants_fair_time, is_search=ends)
     try:
         machine = new_machine_from(test.factory, script)
         found, _ = run_script_on_new_machine(machine, script)
