@@ -24,9 +24,6 @@ from wavetank.model.api.meta import key_of
 NO_VALUE = ...
 """The ``value`` of a draw that is not plain data, or that belongs to its run."""
 
-_ADDRESS = re.compile(r" at 0x\w+")
-"""The part of an object's ``repr`` that differs in each run."""
-
 
 class ResultId(NamedTuple):
     """The result at a ``position`` of ``multiple``, from the call of a rule with this number."""
@@ -138,9 +135,14 @@ def describe_argument(value: Any) -> str:
     if is_api_object(value):
         return f"{value.kind} {key_of(value)}"
     try:
-        return repr(value) if is_constant(value) else _ADDRESS.sub("", repr(value))
+        return repr(value) if is_constant(value) else without_addresses(repr(value))
     except Exception:  # a faulty __repr__ is no failure of the rule
         return f"<{type(value).__qualname__} object>"
+
+
+def without_addresses(text: str) -> str:
+    """Return a ``repr`` without the parts that differ in each run."""
+    return re.sub(r" at 0x\w+", "", text)
 
 
 def is_api_object(value: object) -> bool:

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import json
 import os
-import re
 from hashlib import sha256
 from typing import Any
 
@@ -23,12 +22,10 @@ from wavetank.core.secrets.secret_texts import (
     hide_in_message,
     replace_values,
 )
+from wavetank.stateful.hypothesis_api.draws import without_addresses
 from wavetank.stateful.phases.context import MachineTest
 from wavetank.stateful.uses import Use
 from wavetank.version import __version__
-
-_ADDRESS = re.compile(r" at 0x\w+")
-"""The part of an object's ``repr`` that differs in each process."""
 
 _CHECKSUM_BYTES = 8
 
@@ -87,7 +84,7 @@ class FailureStore:
         return entry == self._entry_for(entry[_CHECKSUM_BYTES:])
 
     def _entry_for(self, text: bytes) -> bytes:
-        options = _ADDRESS.sub("", hide_in_message(repr(self._test.options)))
+        options = without_addresses(hide_in_message(repr(self._test.options)))
         covered = __version__, options, sorted(self._test.skipped_checks), text
         return sha256(ascii(covered).encode()).digest()[:_CHECKSUM_BYTES] + text
 
