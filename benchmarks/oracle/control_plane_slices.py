@@ -31,8 +31,8 @@ class SlicePlayer(Player):
     def new_test(self, machine):
         test = super().new_test(machine)
         reduction = evolve(ETCD_SLICE, reads=ClaimReads(host_readiness=self._plane.calls("ready")))
-        sliced = evolve(test.setups.slices.sliced(reduction, LUCKIEST), watcher=None)
-        test.setups = Setups(lambda: sliced)
+        sliced = evolve(test.cluster.setups.slices.sliced(reduction, LUCKIEST), watcher=None)
+        test.cluster.setups = Setups(lambda: sliced)
         return test
 
 

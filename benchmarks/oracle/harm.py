@@ -42,7 +42,7 @@ class HarmFinder:
         """Return what the first harmful run needs and that run, or None."""
         with running(MachineTest(self._machine)) as test:
             usual = self._play(LUCKIEST, ())
-            while test.widen():
+            while test.cluster.widen():
                 usual = self._play(LUCKIEST, ())
             if usual.violation:
                 return "nothing", usual

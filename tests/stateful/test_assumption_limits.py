@@ -72,7 +72,7 @@ def test_a_long_shutdown_violates_no_built_in_invariant(tank_simulation, app):
 @pytest.mark.slow
 def test_apply_merges_alike_under_all_assumptions(app):
     test = app(web())()._wavetank_test
-    assert test.setup_under(Assumptions(("startup",))).sources == test.setup().sources != {}
+    assert test.cluster.setup_under(Assumptions(("startup",))).sources == test.setup().sources != {}
 
 
 @pytest.mark.slow

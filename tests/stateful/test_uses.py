@@ -186,14 +186,14 @@ def test_a_runbook_that_replaces_a_host_keeps_its_slice():
         control_plane = ControlPlaneConfig(hosts=3)
 
     test = MachineTest(Replace)
-    with running(test), test.setups.reduced(ETCD_SLICE):
+    with running(test), test.cluster.setups.reduced(ETCD_SLICE):
         machine = new_machine_of_class(Replace)
         machine.hosts.add("cp4")
         machine.hosts.wait_until_booted("cp4")
         machine.etcdctl.member_add(learner=True, host="cp4")
         machine.run_for(10)
         assert machine.etcdctl.member_promote(4) and machine.etcdctl.member_remove(3)
-    assert test.widen() and test.uses.allowed == Use.HOSTS | Use.BOOTS
+    assert test.cluster.widen() and test.uses.allowed == Use.HOSTS | Use.BOOTS
     with running(test):
         assert MachineClient(new_machine_of_class(Replace), settings()).budget.reads_only_etcd
 
@@ -279,7 +279,7 @@ def test_a_dask_task_reports_only_the_passes_that_its_uses_allow(allowed, monkey
         lambda shared: visits.extend(islice(shared._search.upcoming(), 1)),
     )
     with running(MachineTest(Reads)) as test:
-        test.allow(allowed)
+        test.cluster.allow(allowed)
         machine = new_machine_of_class(Reads)
         client = MachineClient(machine, settings())
         run_in_hypothesis_test(

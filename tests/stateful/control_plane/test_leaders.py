@@ -51,7 +51,7 @@ def space_of(**members):
         for each in (*own.invariants, *own.rules.values()):
             with suppress(AssertionError), machine.unchecked():
                 each.function(machine)
-    test.widen()
+    test.cluster.widen()
     return test.setup().assumptions
 
 

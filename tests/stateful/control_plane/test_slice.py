@@ -64,7 +64,7 @@ def three_hosts():
 
 @contextmanager
 def on_slice(test):
-    with running(test), test.setups.reduced(ETCD_SLICE):
+    with running(test), test.cluster.setups.reduced(ETCD_SLICE):
         yield test.machine()
 
 

@@ -120,7 +120,7 @@ def _watched(etcdctl: Etcdctl, answer: EtcdAnswer) -> Any:
     execution = etcdctl._execution
     if (watcher := execution.setup.watcher) is None:
         return answer
-    return _AnswerOnSlice(answer, watcher, execution.machine._wavetank_test.setups)
+    return _AnswerOnSlice(answer, watcher, execution.machine._wavetank_test.cluster.setups)
 
 
 @rule_calls("etcdctl", _lost_reply, _lost_reply, _watched)

@@ -188,7 +188,7 @@ def _usable_assumptions(test: MachineTest) -> Iterator[Assumptions]:
     yield LUCKIEST
     setup = test.setup()
     if setup.assumptions is not None and has_claims_to_vary(test.definitions, test.options, setup):
-        yield from filter(test.setups.can_start, setup.assumptions.alternatives())
+        yield from filter(test.cluster.setups.can_start, setup.assumptions.alternatives())
 
 
 def add_packing_to_summary(test: MachineTest) -> None:
@@ -214,7 +214,7 @@ def _describe_packing(test: MachineTest) -> Iterator[str]:
 def _never_packed(test: MachineTest, selection: Selection) -> list[str]:
     spread = list(selection.checked)
     for assumptions in _usable_assumptions(test):
-        plane = control_plane_of(test.setup_under(assumptions).start.state)
+        plane = control_plane_of(test.cluster.setup_under(assumptions).start.state)
         services = ((key, plane.object(Service, key)) for key in spread)
         spread = [
             key

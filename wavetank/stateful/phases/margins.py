@@ -64,14 +64,14 @@ def add_failure_margins(test: MachineTest, failure: CaseFailure, wanted: setting
 
 def add_assumed(test: MachineTest, failure: MachineFailure) -> None:
     """Add the durations and the placement of a failure's run to its explanation."""
-    part = test.slice_of(failure)
-    with test.setups.reduced(part):
+    part = test.cluster.slice_of(failure)
+    with test.cluster.setups.reduced(part):
         if (space := test.setup().assumptions) is None:
             return
         assumptions = failure.start if isinstance(failure.start, Assumptions) else LUCKIEST
         lines = list(_describe_assumptions(space, assumptions, failure, test))
     if part is not None:
-        where = describe_slice(test.setups.slices.plan(part))
+        where = describe_slice(test.cluster.setups.slices.plan(part))
         lines.append(
             joined("this run is on ", where, "; reduce = False searches the whole cluster")
         )

@@ -62,7 +62,7 @@ def _allow_named_client(test: MachineTest) -> None:
     unread = SharedState(test.machine, ()).unread_modules
     if "etcd_client" in names_in_code(test.machine) or any(map(_calls_etcd_client, unread)):
         test.uses.expect(Use.ETCD_CLIENT)
-        test.set_up_again()
+        test.cluster.set_up_again()
 
 
 def _calls_etcd_client(module: str) -> bool:

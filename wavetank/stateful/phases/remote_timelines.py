@@ -85,7 +85,7 @@ class RemoteTest:
             tuple(map(os.path.abspath, sys.path)),
             (*modules, type(machine).__module__),
             type(machine).__qualname__,
-            pickle.dumps(machine._wavetank_test.setups.reduction),
+            pickle.dumps(machine._wavetank_test.cluster.setups.reduction),
             _fingerprint(machine),
             is_counted,
             machine._wavetank_test.uses.allowed,
@@ -106,8 +106,8 @@ class RemoteTest:
             return iter(run_in_hypothesis_test(lambda: self._play(test, visits)))
 
     def _play(self, test: MachineTest, visits: bytes) -> list[PassReport]:
-        test.allow(self.uses)
-        test.setups.reduction = pickle.loads(self.reduction)
+        test.cluster.allow(self.uses)
+        test.cluster.setups.reduction = pickle.loads(self.reduction)
         machine = test.new_template()
         reports = []
         if _fingerprint(machine) != self.fingerprint:

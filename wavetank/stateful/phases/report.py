@@ -25,7 +25,7 @@ def attach_counterexample(machine: ModelMachine[Any], failure: MachineFailure) -
         add_model_violation(machine._wavetank.setup, failure)
         unread = describe_unread_options(type(machine), machine._wavetank_test.options)
         add_section(failure.error, "Ignored options", (*describe_late_options(machine), *unread))
-        differences = machine._wavetank_test.determinism.differences
+        differences = machine._wavetank_test.cluster.determinism.differences
         add_section(failure.error, "Not repeatable", differences.values())
 
 

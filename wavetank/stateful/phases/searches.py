@@ -111,7 +111,7 @@ def _repeat(
     Unless that is a counterexample, leave the test as it was.
     """
     allowed = test.uses.allowed
-    test.allow(allowed | record.uses)
+    test.cluster.allow(allowed | record.uses)
     if record.case is None:
         work = partial(search.find, test, settings(wanted, phases=[Phase.generate]))
     else:
@@ -123,7 +123,7 @@ def _repeat(
     if test.uses.has_wrong_start:
         failure = None
     if failure is None or not failure.is_counterexample:
-        test.allow(allowed)
+        test.cluster.allow(allowed)
         test.reset_totals()
     return failure
 
@@ -141,7 +141,7 @@ def _new_failure(
         if failure.is_counterexample:
             store.save(FailureRecord(search.name, test.uses.allowed, failure.case))
         return failure
-    if test.widen():
+    if test.cluster.widen():
         test.reset_totals()
         return _new_failure(test, wanted, searches, store)
     add_controllers_to_summary(test)
