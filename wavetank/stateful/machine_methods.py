@@ -24,12 +24,24 @@ from wavetank.stateful.pass_warnings import (
 )
 from wavetank.stateful.runtime.seconds import is_duration, rounded_up
 from wavetank.stateful.user_code.user_source import is_result_used, users_frame
-from wavetank.stateful.uses import Use
+from wavetank.stateful.uses import ANY_READ, Use
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine
 
 T = TypeVar("T")
+
+
+class CurrentRun:
+    """``machine.current_run``. Unlike a property, it gives way to the user's own attribute."""
+
+    def __get__(self, machine: ModelMachine[Any] | None, owner: type) -> Any:
+        if machine is None:
+            return self
+        execution = machine._wavetank
+        execution.uses.note(ANY_READ)
+        execution.needs_whole_cluster("reads self.current_run")
+        return execution.run
 
 
 def read_state_for(execution: Execution[Any], caller: FrameType) -> Any:
