@@ -92,12 +92,12 @@ def rerun_script(
     plays_out: bool = False,
 ) -> MachineFailure | None:
     """Return the failure of a script on another instance; None if it passes or is invalid."""
-    machine = new_replay_machine(machine, script)
-    on_start(machine)
+    instance = new_replay_machine(machine, script)
+    on_start(instance)
     if session is not None:
-        session.attach(machine)
+        session.attach(instance)
     try:
-        return run_script_on_new_machine(machine, script, plays_out=plays_out)[0]
+        return run_script_on_new_machine(instance, script, plays_out=plays_out)[0]
     except (InvalidScript, OutsideSlice):
         return None
     finally:
