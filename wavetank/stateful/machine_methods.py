@@ -32,16 +32,24 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 
-class CurrentRun:
-    """``machine.current_run``. Unlike a property, it gives way to the user's own attribute."""
+def current_run_property() -> Any:
+    """Return ``machine.current_run``, which gives way to the user's own attribute of that name."""
 
-    def __get__(self, machine: ModelMachine[Any] | None, owner: type) -> Any:
-        if machine is None:
-            return self
+    def read(machine: ModelMachine[Any]) -> Any:
+        if "current_run" in vars(machine):
+            return vars(machine)["current_run"]
         execution = machine._wavetank
         execution.uses.note(ANY_READ)
         execution.needs_whole_cluster("reads self.current_run")
         return execution.run
+
+    def assign(machine: object, value: Any) -> None:
+        vars(machine)["current_run"] = value
+
+    def delete(machine: object) -> None:
+        del vars(machine)["current_run"]
+
+    return property(read, assign, delete)
 
 
 def read_state_for(execution: Execution[Any], caller: FrameType) -> Any:
