@@ -15,10 +15,12 @@ from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.model.cluster.host_operations import HostOperation
 from wavetank.model.cluster.worker_operations import WorkerOperation
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
-from wavetank.stateful.execution.script_replay import call_without_hypothesis, new_machine_of_class
+from wavetank.stateful.execution.direct_calls import call_without_hypothesis
+from wavetank.stateful.execution.script_replay import new_machine_of_class
 from wavetank.stateful.execution.scripts import RuleInvocation
 from wavetank.stateful.options.definitions import definitions_of
-from wavetank.stateful.phases.context import MachineTest, running
+from wavetank.stateful.phases.context import MachineTest
+from wavetank.stateful.phases.current_test import running
 
 TARGETS = 4
 SECONDS_AFTER = 45
@@ -40,7 +42,7 @@ class HarmFinder:
         """Return what the first harmful run needs and that run, or None."""
         with running(MachineTest(self._machine)) as test:
             usual = self._play(LUCKIEST, ())
-            while test.widen():
+            while test.cluster.widen():
                 usual = self._play(LUCKIEST, ())
             if usual.violation:
                 return "nothing", usual

@@ -24,12 +24,32 @@ from wavetank.stateful.pass_warnings import (
 )
 from wavetank.stateful.runtime.seconds import is_duration, rounded_up
 from wavetank.stateful.user_code.user_source import is_result_used, users_frame
-from wavetank.stateful.uses import Use
+from wavetank.stateful.uses import ANY_READ, Use
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine
 
 T = TypeVar("T")
+
+
+def current_run_property() -> Any:
+    """Return ``machine.current_run``, which gives way to the user's own attribute of that name."""
+
+    def read(machine: ModelMachine[Any]) -> Any:
+        if "current_run" in vars(machine):
+            return vars(machine)["current_run"]
+        execution = machine._wavetank
+        execution.uses.note(ANY_READ)
+        execution.needs_whole_cluster("reads self.current_run")
+        return execution.run
+
+    def assign(machine: object, value: Any) -> None:
+        vars(machine)["current_run"] = value
+
+    def delete(machine: object) -> None:
+        del vars(machine)["current_run"]
+
+    return property(read, assign, delete)
 
 
 def read_state_for(execution: Execution[Any], caller: FrameType) -> Any:
