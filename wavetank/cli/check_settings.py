@@ -26,11 +26,11 @@ def read_settings(options: argparse.Namespace) -> tuple[CheckConfig, tuple[str, 
     sources = (each.partition("=")[2] for each in options.source if "=" in each)
     inputs = (*options.paths, *options.upgrade_from, *values, *sources)
     confinement = Confinement(inputs)
-    if options.summary is not None:
-        _require_no_input(options.summary, inputs)
     traces = None if options.no_save else options.save or DEFAULT_TRACE_DIR
     for output in filter(None, (options.summary, options.html, traces)):
         confinement.require_own(str(output))
+    if options.summary is not None:
+        _require_no_input(options.summary, inputs)
     given: Path | None = options.config
     path = given or find_config()
     if given is None:
