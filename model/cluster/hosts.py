@@ -14,6 +14,7 @@ from wavetank.model.cluster.infrastructure import (
     PAUSE,
     POWER_LOSS,
     REMOVED,
+    SHUT_DOWN,
     Infrastructure,
     PlannedStop,
 )
@@ -84,6 +85,18 @@ def is_removed(plane: ControlPlane, host: str) -> bool:
         return plane.machines[host].gone
     stop = planned_stop_of(plane, host)
     return stop is not None and stop.phase == REMOVED
+
+
+def is_any_left_off(plane: ControlPlane) -> bool:
+    """Return whether a user has shut down a host or a worker that is still part of the cluster.
+
+    A worker leaves the cluster with its Node object. A host leaves it only when it is removed.
+    """
+    for name, stop in plane.planned_stops.items():
+        is_unregistered = name in plane.worker_stops and plane.stored_object("Node", name) is None
+        if stop.phase == SHUT_DOWN and not is_unregistered and not is_removed(plane, name):
+            return True
+    return False
 
 
 def has_outage(plane: ControlPlane, kind: str, target: str) -> bool:

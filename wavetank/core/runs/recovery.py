@@ -16,6 +16,10 @@ before the bound.
 
 An invariant may return a value that must stay the same, such as the leader. Otherwise a leadership
 that moves forever (defect R13) would pass.
+
+While a user has left a node or a host shut down, the built-in invariants are *waived*
+(``Checker.waived``). The phase still waits for them until their bound or a cycle, so that the other
+invariants see the effects of the shutdown, but it reports none of them.
 """
 
 from __future__ import annotations
@@ -89,6 +93,7 @@ def run_recovery_phase(
     rounds = 0
     allowance = RetryAllowance()
     is_final_check = False
+    has_cycled = False
 
     def current_state() -> W:
         return state
@@ -96,18 +101,26 @@ def run_recovery_phase(
     while streaks:
         settled = bounds.keys() - streaks.keys()
         missing = _update_streaks(checker, state, readings, streaks)
+        waived = checker.waived(state)
+        for name in waived.intersection(streaks):
+            if has_cycled or bounds[name] <= rounds:
+                del streaks[name]
         if rounds and not streaks and not is_final_check:
             is_final_check = True
             missing = _recheck_settled_invariants(
-                checker.reached(state, readings, settled), streaks
+                checker.statuses(state, readings, settled), streaks
             )
             if missing:
                 bounds = {name: rounds + bound for name, bound in checker.bounds(state).items()}
                 cycle_detector = _CycleDetector(model.shape)
+        missing = tuple(each for each in missing if each.invariant.name not in waived)
         retries = useful_retries(state) if missing else []
         allowance.note_round(retries)
         overdue = tuple(f for f in missing if bounds[f.invariant.name] + allowance.rounds <= rounds)
-        if earlier := cycle_detector.visit(rounds, state, readings):
+        earlier = cycle_detector.visit(rounds, state, readings)
+        if earlier and not waived.isdisjoint(streaks):
+            has_cycled = True  # the next round ends the wait for them, and judges the others
+        elif earlier:
             earlier_round, earlier_state, earlier_readings = earlier
             cycle = rounds - earlier_round
             unstable = _find_unstable_invariants(streaks, cycle)
@@ -230,7 +243,7 @@ def _update_streaks(
     An invariant that has held for long enough is removed from ``streaks``.
     """
     missing = []
-    for reached in checker.reached(state, readings, streaks):
+    for reached in checker.statuses(state, readings, streaks):
         name = reached.invariant.name
         streak = streaks[name]
         if reached.missing:

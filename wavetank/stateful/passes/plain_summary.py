@@ -59,7 +59,7 @@ def describe_plain_run(test: str, machine: ModelMachine[Any]) -> str:
     if cluster:
         notes += describe_assumed_storage(cluster)
         notes += setup.omissions
-        notes += describe_ended_checks(run)
+        notes += describe_ended_checks(machine._wavetank)
         if granted := assumed_to_exist(cluster):
             notes.append(f"assumed to exist: {format_names(granted)}")
     facts += (labelled("assumed", totals.defaults), *notes)
