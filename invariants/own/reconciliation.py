@@ -61,6 +61,7 @@ from wavetank.model.client.controller import Controller
 from wavetank.model.client.observed import ReconcileRan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.controller_registry import component_name_of
+from wavetank.model.cluster.hosts import is_any_left_off
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
@@ -82,8 +83,14 @@ ADMISSION_POD_FIELDS = ("priority", "preemptionPolicy")
 
 
 def _running_controllers(plane: ControlPlane) -> Iterator[Controller]:
-    """Return the user-supplied controllers that run in this cluster."""
-    return (each for name, each in registered_controllers().items() if name in plane.processes)
+    """Yield the user-supplied controllers that run in this cluster.
+
+    One that has no leader because a user has left hosts shut down can do no work.
+    """
+    is_degraded = is_any_left_off(plane)
+    for name, controller in registered_controllers().items():
+        if name in plane.processes and (not is_degraded or plane.controller_leaders(name)):
+            yield controller
 
 
 # -- convergence --------------------------------------------------------------------------------

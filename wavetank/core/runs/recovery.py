@@ -24,7 +24,7 @@ invariants see the effects of the shutdown, but it reports none of them.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Iterable
+from collections.abc import Callable, Container, Hashable, Iterable
 from itertools import chain
 from typing import Generic
 
@@ -108,7 +108,7 @@ def run_recovery_phase(
         if rounds and not streaks and not is_final_check:
             is_final_check = True
             missing = _recheck_settled_invariants(
-                checker.statuses(state, readings, settled), streaks
+                _statuses(checker, state, readings, settled), streaks
             )
             if missing:
                 bounds = {name: rounds + bound for name, bound in checker.bounds(state).items()}
@@ -235,6 +235,16 @@ class _StabilityStreak:
     moved: bool = False
 
 
+def _statuses(
+    checker: Checker[W], state: W, readings: CheckerState, names: Container[str]
+) -> tuple[LivenessStatus, ...]:
+    """Evaluate the named invariants. Raises ``InvariantRaised`` if one of them raises."""
+    try:
+        return checker.statuses(state, readings, names)
+    except STEP_ERRORS as error:
+        raise_invariant_error(error)
+
+
 def _update_streaks(
     checker: Checker[W], state: W, readings: CheckerState, streaks: dict[str, _StabilityStreak]
 ) -> tuple[Finding, ...]:
@@ -243,7 +253,7 @@ def _update_streaks(
     An invariant that has held for long enough is removed from ``streaks``.
     """
     missing = []
-    for reached in checker.statuses(state, readings, streaks):
+    for reached in _statuses(checker, state, readings, streaks):
         name = reached.invariant.name
         streak = streaks[name]
         if reached.missing:

@@ -429,6 +429,14 @@ def invariant_as_checked(trace: Trace) -> Invariant | None:
         return None
 
 
+def describe_no_violation(trace: Trace, run: Run[Any]) -> str:
+    """Return why a run that has replayed the trace does not violate its invariant."""
+    invariant = invariant_as_checked(trace)
+    if invariant is not None and Checker.of(run.model, (invariant,)).waived(run.state):
+        return f"{trace.invariant} does not apply, because a node or host stays shut down"
+    return f"{trace.invariant} holds now"
+
+
 def invariant_level_of(trace: Trace) -> Level:
     """Return the level of a trace's invariant. One that only the user's code has is custom."""
     invariant = invariant_as_checked(trace)

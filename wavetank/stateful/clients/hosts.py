@@ -66,7 +66,8 @@ class Hosts:
 
     Only the two waits let time pass. A host boots for the seconds of ``durations["boot"]``. No
     method changes etcd's members, which is left to ``etcdctl``. These operations are not faults:
-    they count against no limit, and neither ``heal`` nor the end of a run undoes them.
+    they count against no limit, and neither ``heal`` nor the end of a run undoes them. A run that
+    ends with a host shut down skips the built-in liveness invariants.
     """
 
     def __init__(self, machine: ModelMachine[Any]) -> None:

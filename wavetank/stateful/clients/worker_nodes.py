@@ -63,7 +63,8 @@ class Workers:
     Only the two waits let time pass. A node boots for the seconds of ``durations["boot"]``. No
     method drains a node or changes its Node object. These operations are not faults: they count
     against no limit, and neither ``heal`` nor the end of a run undoes them. They fail on a node
-    that a fault has powered off.
+    that a fault has powered off. A run that ends with a node shut down skips the built-in liveness
+    invariants.
     """
 
     def __init__(self, machine: ModelMachine[Any]) -> None:
