@@ -1,7 +1,8 @@
-"""With ``--base``, the table shows both answers, and a worse cell is a warning."""
+"""With ``--base``, the table shows both answers, and a worse cell is a finding."""
 
 import json
 from math import inf
+from xml.etree import ElementTree
 
 import pytest
 
@@ -12,9 +13,9 @@ from tests.checks.small_inputs import as_text, budget, container, node, service,
 from tests.docs.output import assert_documented
 from wavetank.checks.answer_table import AnswerTable, Cell, ServiceRow
 from wavetank.cli import main
-from wavetank.engine.answers import FAILED_START, NO_ZONES, Answer, Answers, Question
+from wavetank.engine.answers import FAILED_START, NO_ZONES, ON_DELETE, Answer, Answers, Question
 from wavetank.engine.question_conditions import ON_ONE_NODE, Condition
-from wavetank.engine.questions import answer_questions
+from wavetank.engine.questions import LIMIT_REACHED, NOT_STARTED, answer_questions
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.service_roles import ServiceRole
 from wavetank.manifests.read import read_manifests_text
@@ -28,6 +29,7 @@ GRACEFUL = {
 PORTS = [{"containerPort": 80}]
 CLAIM = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
 REGRESSION = "availability-regression"
+UNDECIDED = "availability-undecided"
 
 
 def app(name="web", replicas=2, fields=GRACEFUL, **pod):
@@ -129,6 +131,46 @@ def test_an_outage_is_worse_if_it_needs_less_bad_luck(old, new, text, is_regress
     assert (cell.text, cell.is_regression) == (text, is_regression)
 
 
+@pytest.mark.parametrize(
+    ("old", "new", "is_new"),
+    [
+        ({}, down((CERTAIN, 26)), True),
+        ({"drops_requests": True}, down((CERTAIN, 26)), True),
+        ({"undecided": ON_DELETE}, down((CERTAIN, 26)), True),
+        (down((SCALED, 40)), down((CERTAIN, 26)), True),
+        (down((PACKED, inf)), down((PACKED, inf), (CERTAIN, 26)), True),
+        (down((CERTAIN, 26)), down((CERTAIN, inf)), True),
+        (down((CERTAIN, 26)), down((CERTAIN, 26)), False),
+        (down((CERTAIN, 26)), down((CERTAIN, 90)), False),
+        ({}, down((SCALED, 26)), False),
+        ({}, {"drops_requests": True}, False),
+        ({"undecided": NOT_STARTED}, down((CERTAIN, 26)), False),
+    ],
+)
+def test_only_an_outage_in_a_rollout_that_becomes_certain_is_new(old, new, is_new):
+    cell = compared(old, new, Question.ROLLOUT)
+    assert cell.is_new_outage is is_new and cell.is_regression >= is_new
+    assert not compared(old, new, Question.BAD_RELEASE).is_new_outage
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "is_new"),
+    [
+        ({}, {"undecided": NOT_STARTED}, True),
+        ({}, {"undecided": LIMIT_REACHED, "drops_requests": True}, True),
+        ({"undecided": FAILED_START}, {"undecided": NOT_STARTED}, True),
+        ({"undecided": LIMIT_REACHED}, {"down_seconds": 26}, True),
+        ({"undecided": LIMIT_REACHED}, {}, False),
+        ({"undecided": LIMIT_REACHED}, {"undecided": LIMIT_REACHED}, False),
+        ({"undecided": NOT_STARTED}, {"down_seconds": 26}, False),
+        ({}, {"undecided": ON_DELETE}, False),
+        ({}, {"undecided": NO_ZONES}, False),
+    ],
+)
+def test_a_cell_is_newly_undecided_if_it_may_hide_what_the_change_does(old, new, is_new):
+    assert compared(old, new, Question.ROLLOUT).is_newly_undecided is is_new
+
+
 def test_a_slower_cold_start_is_worse():
     assert compared({"down_seconds": 40}, {"down_seconds": 240}, Question.COLD_START).is_regression
 
@@ -216,6 +258,106 @@ def test_a_regression_fails_only_a_strict_gate_and_is_accepted_by_question(gate)
     assert cell["regression"] and cell["base"]["answer"] == "survives"
     code, out = gate(old, new, "--strict", "--accept", finding["stable_id"])
     assert code == 0 and "1 accepted" in out and "survives → drops requests" in out
+
+
+def recreated(objects):
+    objects[0]["spec"]["strategy"] = {"type": "Recreate"}
+    return objects
+
+
+def with_image(objects, image):
+    objects[0]["spec"]["template"]["spec"]["containers"][0]["image"] = image
+    return objects
+
+
+@pytest.mark.slow
+def test_a_newly_certain_outage_in_a_rollout_is_an_error_in_every_format(gate, monkeypatch):
+    versions = app(), app(fields={})
+    code, out = gate(*versions)
+    assert code == 1 and out.splitlines()[-1].startswith("1 new error")
+    assert_documented(out)
+    ask_only(monkeypatch, Question.ROLLOUT)
+    reports = reports_of(gate, versions, 1)
+    assert (REGRESSION, "error") in reports["json"] and (REGRESSION, "error") in reports["sarif"]
+    assert reports["junit"].find(f"testcase[@name='{REGRESSION}']/failure") is not None
+    assert reports["markdown"].startswith("### wavetank: failed, 1 new error")
+
+
+def reports_of(gate, versions, expected_code):
+    texts = {}
+    for name in ("json", "sarif", "junit", "markdown"):
+        code, texts[name] = gate(*versions, f"--format={name}")
+        assert code == expected_code
+    results = json.loads(texts["sarif"])["runs"][0]["results"]
+    return {
+        "json": [(each["id"], each["severity"]) for each in json.loads(texts["json"])["causes"]],
+        "sarif": [(each["ruleId"], each["level"]) for each in results],
+        "junit": ElementTree.fromstring(texts["junit"]),
+        "markdown": texts["markdown"],
+    }
+
+
+@pytest.mark.slow
+def test_a_newly_undecided_cell_leaves_every_format_undecided(gate, monkeypatch):
+    versions = app(), never_answering()
+    code, out = gate(*versions, f"--accept={UNDECIDED}")
+    assert code == 3 and "survives → undecided" in out
+    assert out.splitlines()[-1].startswith("undecided")
+    ask_only(monkeypatch, Question.ROLLOUT)
+    reports = reports_of(gate, versions, 3)
+    assert (UNDECIDED, "undecided") in reports["json"] and (UNDECIDED, "note") in reports["sarif"]
+    assert reports["junit"].find(f"testcase[@name='{UNDECIDED}']/skipped") is not None
+    assert reports["markdown"].startswith("### wavetank: undecided")
+
+
+def never_answering():
+    objects = app()
+    objects[1]["spec"]["ports"][0]["targetPort"] = 9999
+    return objects
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("old", "new", "expected_code"),
+    [
+        (app(fields={}), app(replicas=3, fields={}), 0),
+        (app(), [*app(), *app("api", fields={})], 0),
+        (with_image(app(), "shop:1"), with_image(app("db", fields={}), "postgres:1"), 0),
+        (with_image(app(), "shop:1"), with_image(app("shop", fields={}), "shop:1"), 1),
+    ],
+    ids=["unchanged outage", "new Service", "replaced Service", "renamed Service"],
+)
+def test_only_a_service_of_the_base_can_get_a_new_outage(
+    gate, monkeypatch, old, new, expected_code
+):
+    ask_only(monkeypatch, Question.ROLLOUT)
+    code, out = gate(old, new, "--format=markdown")
+    assert (code, REGRESSION in out) == (expected_code, bool(expected_code)) and "down " in out
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("flag", "expected_code"),
+    [
+        ("--write-accepted", 0),
+        (f"--accept={REGRESSION}=Service default/web#rollout", 0),
+        (f"--accept={REGRESSION}=Service default/web#bad release", 1),
+        ("--accept=rollout-outage=Deployment default/web#Recreate", 0),
+        ("--accept=rollout-outage=Service default/other", 1),
+    ],
+)
+def test_a_new_outage_can_be_accepted(gate, monkeypatch, flag, expected_code):
+    ask_only(monkeypatch, Question.ROLLOUT, Question.BAD_RELEASE)
+    code, _ = gate(app(replicas=1), recreated(app(replicas=1)), flag, "--format=json")
+    assert code == expected_code
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("flags", "expected_code"), [((), 0), (("--strict",), 1)])
+def test_an_accepted_rollout_outage_leaves_a_warning(gate, monkeypatch, flags, expected_code):
+    ask_only(monkeypatch, Question.ROLLOUT)
+    code, out = gate(app(), app(fields={}), "--accept=rollout-outage", "--format=markdown", *flags)
+    assert code == expected_code and "Warning: Change reduces availability" in out
 
 
 @pytest.mark.slow

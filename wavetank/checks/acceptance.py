@@ -11,6 +11,7 @@ from attrs import evolve
 from wavetank.checks.finding_types import all_finding_types
 from wavetank.checks.findings import (
     ManifestFinding,
+    Severity,
     SimilarObjects,
     describe_similar_objects,
 )
@@ -23,6 +24,7 @@ from wavetank.engine.acceptance.entries import HUNT_GATES as HUNT_GATES
 from wavetank.engine.acceptance.entries import TRIGGER_SEPARATOR, covers_object
 from wavetank.engine.acceptance.entries import Acceptance as Acceptance
 from wavetank.engine.acceptance.entries import annotated_acceptances as annotated_acceptances
+from wavetank.engine.acceptance.finding_ids import ROLLOUT_OUTAGE
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.workloads import kind_and_key_of
 
@@ -51,7 +53,29 @@ def accept_findings(checked: CheckResult, acceptances: Sequence[Acceptance]) -> 
         else:
             reasons = (e.reason for e in acceptances if e.reason and _matches(e, finding, index))
             accepted.append(evolve(finding, accepted_because=next(reasons, "")))
-    return evolve(checked, causes=tuple(kept), accepted=tuple(accepted))
+    graded = (_downgrade_if_outage_accepted(each, accepted, acceptances, index) for each in kept)
+    return evolve(checked, causes=tuple(graded), accepted=tuple(accepted))
+
+
+def _downgrade_if_outage_accepted(
+    finding: ManifestFinding,
+    accepted: Sequence[ManifestFinding],
+    acceptances: Sequence[Acceptance],
+    index: ObjectIndex,
+) -> ManifestFinding:
+    """Return a regression as a warning, if ``rollout-outage`` is accepted for its Service.
+
+    That finding may name another Service of the same workload. If only slow containers cause the
+    outage, there is no such finding, and so only an entry without a trigger applies.
+    """
+    if not finding.is_a(AVAILABILITY_REGRESSION) or finding.weight is not Severity.WRONG:
+        return finding
+    outages = (each for each in accepted if each.is_a(ROLLOUT_OUTAGE))
+    covered = {title for each in outages for title in _all_titles(each, index)}
+    is_covered = not covered.isdisjoint(_all_titles(finding, index))
+    if is_covered or not _unaccepted(evolve(finding, name=ROLLOUT_OUTAGE), acceptances, index):
+        return evolve(finding, weight=Severity.WARNING)
+    return finding
 
 
 def _forms_of(finding: ManifestFinding) -> Iterator[ManifestFinding]:

@@ -24,7 +24,7 @@ from wavetank.checks.locations import object_index
 from wavetank.checks.options import CheckOptions
 from wavetank.checks.patch import OUT_OF_STEPS, TrialBudget, Verdict, WorkloadId
 from wavetank.checks.result import CheckResult
-from wavetank.checks.rules.upgrades import AVAILABILITY_REGRESSION
+from wavetank.checks.rules.upgrades import AVAILABILITY_REGRESSION, AVAILABILITY_UNDECIDED
 from wavetank.core.errors import BadInput
 from wavetank.manifests import Manifests
 from wavetank.manifests.documents import digest_of
@@ -168,12 +168,15 @@ def _compare(change: EnvironmentChange, base: CheckResult, head: CheckResult) ->
 
 
 def _failures(result: CheckResult) -> list[ManifestFinding]:
-    return [each for each in result.causes if each.weight is not Severity.NOTE]
+    """Return the findings that keep the gate from passing. An undecided cell explains least."""
+    failures = (each for each in result.causes if each.weight is not Severity.NOTE)
+    return sorted(failures, key=lambda each: each.is_a(AVAILABILITY_UNDECIDED))
 
 
 def _is_simulated(finding: ManifestFinding) -> bool:
     """Other findings may be graded differently in a comparison, or arise in any upgrade."""
-    return finding.operation is not None or finding.is_a(AVAILABILITY_REGRESSION)
+    is_about_cells = finding.is_a(AVAILABILITY_REGRESSION, AVAILABILITY_UNDECIDED)
+    return is_about_cells or finding.operation is not None
 
 
 def _verdicts_of(
@@ -192,10 +195,6 @@ def _verdicts_of(
     for finding in _failures(result):
         for name in concerned(finding.about, *finding.mentions, *finding.others) or names:
             harms.setdefault(name, _describe_harm(finding))
-    for cell in _cells(result.table):
-        if cell.answer.undecided and cell.before and not cell.before.undecided:
-            for name in concerned(cell.answer.service):
-                harms.setdefault(name, f"{cell.answer.service} is undecided with it")
     improved = {
         (name, cell.answer.question)
         for cell in _cells(base.table.compared_with(head.table, {}))
@@ -226,4 +225,6 @@ def _cells(table: AnswerTable) -> Iterator[Cell]:
 def _describe_harm(finding: ManifestFinding) -> str:
     if finding.is_a(AVAILABILITY_REGRESSION):
         return finding.story[0]
+    if finding.is_a(AVAILABILITY_UNDECIDED):
+        return f"{finding.about} is undecided with it"
     return f"check --base would report {finding.type.id}"

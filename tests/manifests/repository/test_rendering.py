@@ -49,6 +49,36 @@ def test_overlays_are_combined_only_on_request(kustomize):
     assert replicas(read_repository(["dev", "db"])) == [{"dev/shop": 2, "dev/db": 2}]
 
 
+def renaming_overlay(folder, has_own_labels):
+    name = Path(folder).name
+    base = "../" * len(Path(folder).parts) + "base"
+    labels = f"labels: [{{pairs: {{part: {name}}}, includeSelectors: true}}]"
+    text = f"namespace: shop\nnameSuffix: -{name}\nresources: [{base}]\n"
+    return {f"{folder}/kustomization.yaml": text + (labels if has_own_labels else "")}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("folders", "has_own_labels", "environments"),
+    [
+        (["overlays/eu", "overlays/us"], False, 2),
+        (["overlays/eu", "overlays/us"], True, 2),
+        (["eu", "us"], False, 2),
+        (["dev", "prod"], True, 2),
+        (["cache", "queue"], True, 1),
+        (["cache/overlays/prod", "queue/overlays/live"], True, 1),
+    ],
+)
+def test_overlays_that_rename_one_base_are_apart_unless_they_are_different_applications(
+    kustomize, folders, has_own_labels, environments
+):
+    write(BASE | {"base/shop.yaml": shop() + SERVICE})
+    for each in folders:
+        write(renaming_overlay(each, has_own_labels))
+    assert len(replicas(read_repository(folders))) == environments
+    assert len(replicas(read_repository(["."]))) == environments
+
+
 @pytest.mark.slow
 def test_another_revision_renders_only_what_differs(kustomize, monkeypatch):
     write(OVERLAYS)

@@ -11,7 +11,12 @@ from attrs import evolve, frozen
 from wavetank.checks.comparison.baseline import Baseline, may_be_replaced
 from wavetank.checks.comparison.mounted_files import check_mounted_files
 from wavetank.checks.comparison.pairing import EnvironmentPair
-from wavetank.checks.comparison.regressions import downgrade_if_unblocked, find_regressions
+from wavetank.checks.comparison.regressions import (
+    downgrade_if_unblocked,
+    find_regressions,
+    find_undecided_cells,
+    renamed_services,
+)
 from wavetank.checks.comparison.scope import ChangeScope
 from wavetank.checks.custom_resource_findings import rewrite_for_custom_resources
 from wavetank.checks.fault_injection import restrict_hunt, run_hunt
@@ -207,8 +212,11 @@ def compare_results(
         lost_files = [each for each in check_mounted_files(old, new) if each.about not in touched]
         found += rewrite_for_custom_resources(lost_files, new)
     if pair.is_upgrade:
-        head = evolve(head, table=head.table.compared_with(base.table, pair.renamed))
+        renamed = renamed_services(pair, old, new)
+        head = evolve(head, table=head.table.compared_with(base.table, renamed))
         found += find_regressions(head.table, pair, old, new)
+        if not head.result.interrupted:
+            found += find_undecided_cells(head.table)
     # With the two versions swapped, this finds the base's findings that still exist.
     head_findings = Baseline(head, base.manifests, {b: a for a, b in pair.renamed.items()})
     is_complete = pair.is_upgrade and not (touched or head.result.interrupted or head.not_hunted)

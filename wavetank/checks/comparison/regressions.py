@@ -1,4 +1,7 @@
-"""Reports the cells of the table that a change makes worse.
+"""Reports the cells of the table that a change makes worse, or leaves undecided.
+
+A newly certain outage in a rollout is an error. It is a finding of its own, so that the Service's
+other worse cells are only a warning once it is accepted.
 
 If a rollout or a drain never completed in the base, the outage that it now causes is not worse for
 a single pod. Nor is that of a rollout whose pods share a single-node volume. Such a
@@ -17,10 +20,11 @@ from collections.abc import Iterator, Sequence
 
 from attrs import evolve
 
-from wavetank.checks.answer_table import AnswerTable, ServiceRow
+from wavetank.checks.answer_table import AnswerTable, Cell
 from wavetank.checks.cell_causes import explain_cell
 from wavetank.checks.comparison.pairing import EnvironmentPair
 from wavetank.checks.findings import ManifestFinding, Severity
+from wavetank.checks.locations import object_index
 from wavetank.checks.rules.operations import (
     DRAIN_BLOCKED,
     DRAIN_UNSCHEDULABLE,
@@ -29,14 +33,17 @@ from wavetank.checks.rules.operations import (
     ROLLOUT_OUTAGE,
     ROLLOUT_STUCK,
 )
-from wavetank.checks.rules.upgrades import AVAILABILITY_REGRESSION
+from wavetank.checks.rules.upgrades import AVAILABILITY_REGRESSION, AVAILABILITY_UNDECIDED
 from wavetank.core.algorithms.differences import find_differences
 from wavetank.core.platforms import quote_argument
 from wavetank.engine.answers import Question
+from wavetank.engine.questions import LIMIT_REACHED
 from wavetank.invariants.plurals import abbreviate_names
 from wavetank.manifests import Manifests
+from wavetank.manifests.inventory.container_settings import containers_of, image_name_of
+from wavetank.manifests.inventory.selections import selections_of
 from wavetank.manifests.inventory.workloads import all_pod_sources
-from wavetank.model.grouping import group_pairs
+from wavetank.model.grouping import group_by, group_pairs
 from wavetank.report.explanation.causes import display_name
 from wavetank.search.reduction.object_dependencies import dependency_graph_of
 
@@ -50,16 +57,57 @@ _HIDDEN_BY = {
 """By the finding of an operation that never ends, those that need it to proceed."""
 
 
+def renamed_services(pair: EnvironmentPair, old: Manifests, new: Manifests) -> dict[str, str]:
+    """Return the new name of each renamed Service that keeps a workload or an image.
+
+    Services are so alike that ``pair`` takes almost any added one for a removed one.
+    """
+
+    def served_by(manifests: Manifests, service: str) -> set[str]:
+        workloads = selections_of(manifests).get(service, ())
+        images = (image_name_of(container) for e in workloads for _, container in containers_of(e))
+        return {*images, *(each.kind_and_key for each in workloads)}
+
+    return {a: b for a, b in pair.renamed.items() if served_by(old, a) & served_by(new, b)}
+
+
 def find_regressions(
     table: AnswerTable, pair: EnvironmentPair, old: Manifests, new: Manifests
 ) -> Iterator[ManifestFinding]:
-    """Yield a warning for each Service with a worse cell. Its triggers are those questions."""
+    """Yield the findings for each Service with worse cells. Their triggers are those questions."""
     for row in table.rows:
-        if any(each.is_regression for each in row.cells):
+        if worse := [each for each in row.cells if each.is_regression]:
             graphs = dependency_graph_of(old), dependency_graph_of(new)
             needed = (each.around([row.service], with_competitors=False) for each in graphs)
             changed = pair.changed & set().union(*needed) or pair.changed
-            yield _finding_for(row, [_describe_edit(pair, each) for each in sorted(changed)])
+            edits = [_describe_edit(pair, each) for each in sorted(changed)]
+            for cells in group_by(worse, lambda each: each.is_new_outage).values():
+                yield _finding_for(cells, edits)
+
+
+def find_undecided_cells(table: AnswerTable) -> Iterator[ManifestFinding]:
+    """Yield an undecided result for each Service with newly undecided cells."""
+    for row in table.rows:
+        cells = [each for each in row.cells if each.is_newly_undecided]
+        if not cells:
+            continue
+        reasons = group_pairs(
+            (each.answer.undecided or LIMIT_REACHED, each.answer.question.value) for each in cells
+        )
+        fix = "correct the cause, or pass --no-questions to check this change without the table"
+        index = object_index(cells[0].manifests)
+        workloads = index.workloads_behind(index.named(row.service))
+        yield ManifestFinding(
+            AVAILABILITY_UNDECIDED,
+            (
+                f"{row.service} can no longer be compared with the base",
+                *(f"{', '.join(names)}: {reason}" for reason, names in reasons.items()),
+            ),
+            "raise --steps or --timeout" if set(reasons) == {LIMIT_REACHED} else fix,
+            Severity.UNDECIDED,
+            about=row.service,
+            place=index.place_of(next(iter(workloads), None)),
+        )
 
 
 def downgrade_if_unblocked(
@@ -85,25 +133,25 @@ def downgrade_if_unblocked(
     return evolve(finding, weight=Severity.NOTE) if is_price else finding
 
 
-def _finding_for(row: ServiceRow, edits: list[str]) -> ManifestFinding:
-    cells = [each for each in row.cells if each.is_regression]
+def _finding_for(cells: Sequence[Cell], edits: list[str]) -> ManifestFinding:
+    service = cells[0].answer.service
     questions = [each.answer.question.value for each in cells]
     explanations = list(map(explain_cell, cells))
     outcomes = ", ".join(f"{e.answer.question.value} ({e.text})" for e in cells)
     pairs = zip(explanations, questions, strict=True)
     causes = group_pairs((cause, question) for each, question in pairs for cause in each.causes)
-    entry = quote_argument(f"{AVAILABILITY_REGRESSION.id}={row.service}")
+    entry = quote_argument(f"{AVAILABILITY_REGRESSION.id}={service}")
     return ManifestFinding(
         AVAILABILITY_REGRESSION,
         (
-            f"{row.service} fares worse than in the base: {outcomes}",
+            f"{service} fares worse than in the base: {outcomes}",
             f"the change {abbreviate_names(edits)}",
             *(f"{', '.join(names)}: {cause}" for cause, names in causes.items()),
         ),
         f"revert that part of the change; if it is intended, pass --accept {entry}, or first "
         "merge such an entry into .wavetank.yaml",
-        Severity.WARNING,
-        about=row.service,
+        Severity.WRONG if cells[0].is_new_outage else Severity.WARNING,
+        about=service,
         place=explanations[0].place,
         triggers=questions,
     )

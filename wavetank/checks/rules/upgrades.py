@@ -38,9 +38,11 @@ VERSION_LABEL_BREAKS_UPGRADE = FindingType(
     "version-label-breaks-upgrade", "Version label breaks the next upgrade"
 )
 AVAILABILITY_REGRESSION = FindingType("availability-regression", "Change reduces availability")
+AVAILABILITY_UNDECIDED = FindingType("availability-undecided", "Change may reduce availability")
 
 FINDING_TYPES = (
     AVAILABILITY_REGRESSION,
+    AVAILABILITY_UNDECIDED,
     *(
         UPGRADE_REJECTED,
         UPGRADE_HOOK_STUCK,

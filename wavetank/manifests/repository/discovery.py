@@ -300,6 +300,7 @@ class _RootFinder:
                 self._finish(draft, folder),
                 is_separate,
                 not self.input.is_input_dir(folder),
+                kustomization=self.real(folder),
             )
         ]
 

@@ -1,13 +1,14 @@
 """Decides which releases run in one cluster.
 
-Roots that define the same objects are alternatives, such as two overlays of one base. They go into
-different environments. The other roots are checked together, unless nothing suggests that they
-share a cluster.
+Roots that define the same objects are alternatives, and so are overlays that rename the objects of
+one base. They go into different environments. The other roots are checked together, unless nothing
+suggests that they share a cluster.
 """
 
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Iterator, Mapping, Sequence
 from functools import cached_property
 from itertools import takewhile
@@ -16,9 +17,13 @@ from attrs import evolve, frozen
 
 from wavetank.manifests.documents import Document
 from wavetank.manifests.repository.contents import WORKLOAD_KINDS, Environment, Release
+from wavetank.manifests.repository.development_paths import is_development_path
 from wavetank.model.grouping import group_by
 
 _SHARED_KINDS = ("Namespace", "CustomResourceDefinition")
+
+ENVIRONMENTS_FOLDER = re.compile(r"(?:overlay|env|environment|cluster|stage)s?")
+"""The name of a directory with a subdirectory for each environment."""
 
 
 @frozen(eq=False)
@@ -28,6 +33,7 @@ class RootRelease:
     ``is_separate``: it is checked alone, as an example is, or a chart whose namespace is unknown.
     ``is_overlay``: it is a kustomization that was found in a directory, and not named by the user.
     ``project``: for plain files, the nearest subdirectory of the input that has a README.
+    ``kustomization``: for a kustomization, the real path of its directory.
     """
 
     path: str
@@ -35,6 +41,7 @@ class RootRelease:
     is_separate: bool = False
     is_overlay: bool = False
     project: str = ""
+    kustomization: str = ""
 
     @cached_property
     def objects(self) -> dict[tuple[str, str, str], Document]:
@@ -53,22 +60,64 @@ class RootRelease:
 
         The kind is left out, since an overlay may turn a Deployment into a DaemonSet or a Job.
         """
-        own = (each for each in self.releases[0].documents if each.kind in (*WORKLOAD_KINDS, "Job"))
         deployed = (each.name for each in self.releases[1:] if each.tool)
-        return {*deployed, *((each.place.file, each.name) for each in own)}
+        return {*deployed, *((each.place.file, each.name) for each in self._workloads)}
+
+    @cached_property
+    def _workloads(self) -> list[Document]:
+        return [e for e in self.releases[0].documents if e.kind in (*WORKLOAD_KINDS, "Job")]
+
+    @cached_property
+    def _workload_lines(self) -> set[tuple[str, int]]:
+        """Where its workloads are written, whatever an overlay has named them."""
+        return {(each.place.file, each.place.line) for each in self._workloads}
+
+    def _selects_pods_of(self, other: RootRelease) -> bool:
+        services = (each for each in self.releases[0].documents if each.kind == "Service")
+        return any(
+            service.namespace == each.namespace and selector.items() <= each.pod_labels.items()
+            for service in services
+            if (selector := service.get("spec.selector", {}))
+            for each in other._workloads
+        )
+
+    def _is_variant_of(self, other: RootRelease) -> bool:
+        """Return whether both are versions of one application, maybe under different names.
+
+        One base can also yield applications that run together, such as a cache and a queue. So
+        kustomizations need two of three signs: they build the same workload, their directories
+        stand for environments, and a Service of one selects pods of the other.
+        """
+        if self.origins & other.origins:
+            return True
+        if not (self.kustomization and other.kustomization):
+            return False
+        has_same_base = bool(self._workload_lines & other._workload_lines)
+        if has_same_base == _name_environments(self.kustomization, other.kustomization):
+            return has_same_base
+        return self._selects_pods_of(other) or other._selects_pods_of(self)
 
     def is_replaced_by(self, other: RootRelease) -> bool:
         """Return whether a conflicting root is an alternative to it, and not just an add-on."""
         shared = len(self.objects.keys() & other.objects.keys())
         # Redefining a third of the objects or more counts as an alternative.
-        return bool(self.origins & other.origins) or 3 * shared >= len(self.objects)
+        return self._is_variant_of(other) or 3 * shared >= len(self.objects)
 
     def conflicts_with(self, other: RootRelease) -> bool:
         """Return whether both define one workload or release, or another object differently."""
-        return bool(self.origins & other.origins) or any(
+        return self._is_variant_of(other) or any(
             key[0] in WORKLOAD_KINDS or self.objects[key].text != other.objects[key].text
             for key in self.objects.keys() & other.objects.keys()
         )
+
+
+def _name_environments(first: str, second: str) -> bool:
+    """Return whether two directories are like ``overlays/a`` and ``overlays/b``, or ``dev``."""
+    parent = os.path.dirname(first)
+    if parent != os.path.dirname(second):
+        return False
+    has_development = any(is_development_path(os.path.basename(each)) for each in (first, second))
+    return has_development or bool(ENVIRONMENTS_FOLDER.fullmatch(os.path.basename(parent)))
 
 
 def group_without_conflicts(roots: Sequence[RootRelease]) -> list[list[RootRelease]]:

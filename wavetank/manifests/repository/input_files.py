@@ -26,6 +26,7 @@ from wavetank.manifests.repository.contents import (
 )
 from wavetank.manifests.repository.deployers import is_deployer
 from wavetank.manifests.repository.grouping import (
+    ENVIRONMENTS_FOLDER,
     RootRelease,
 )
 from wavetank.manifests.repository.helm import (
@@ -56,7 +57,7 @@ _TEST_DATA_PATH = re.compile(
     rf"|{_TESTS_PATH.pattern}"
     r"|(^|/)((unit)?test|ci|lint(er)?)[-._]values\.|values[-._](ci|lint|unittest)\."
 )
-_ENVIRONMENT_PATH = re.compile(r"(^|/)(overlay|env|environment|cluster|stage)s?/(e2e|tests)(?=/|$)")
+_ENVIRONMENT_PATH = re.compile(rf"(^|/){ENVIRONMENTS_FOLDER.pattern}/(e2e|tests)(?=/|$)")
 """An environment in which tests run, which is no test data."""
 
 _RESERVED_FOR_TESTS_PATH = re.compile(r"(^|/)(testdata|src/test)(/|$)")
