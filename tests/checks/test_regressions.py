@@ -9,7 +9,7 @@ import pytest
 from tests.checks.git_inputs import commit, git, write_files
 from tests.checks.phases import ask_only
 from tests.checks.shared_simulations import shared_simulations as shared_simulations
-from tests.checks.small_inputs import as_text, budget, container, node, service, workload
+from tests.checks.small_inputs import as_text, budget, container, node, obj, service, workload
 from tests.docs.output import assert_documented
 from wavetank.checks.answer_table import AnswerTable, Cell, ServiceRow
 from wavetank.cli import main
@@ -299,21 +299,22 @@ def reports_of(gate, versions, expected_code):
 
 @pytest.mark.slow
 def test_a_newly_undecided_cell_leaves_every_format_undecided(gate, monkeypatch):
-    versions = app(), never_answering()
+    commit({".wavetank.yaml": "accept: [rollout-blocked-by-volume, pvc-shared-across-nodes]"})
+    versions = app(), sharing_a_single_node_volume()
     code, out = gate(*versions, f"--accept={UNDECIDED}")
     assert code == 3 and "survives → undecided" in out
     assert out.splitlines()[-1].startswith("undecided")
-    ask_only(monkeypatch, Question.ROLLOUT)
+    ask_only(monkeypatch, Question.DRAIN)
     reports = reports_of(gate, versions, 3)
     assert (UNDECIDED, "undecided") in reports["json"] and (UNDECIDED, "note") in reports["sarif"]
     assert reports["junit"].find(f"testcase[@name='{UNDECIDED}']/skipped") is not None
     assert reports["markdown"].startswith("### wavetank: undecided")
 
 
-def never_answering():
-    objects = app()
-    objects[1]["spec"]["ports"][0]["targetPort"] = 9999
-    return objects
+def sharing_a_single_node_volume():
+    mounts = GRACEFUL | {"volumeMounts": [{"name": "data", "mountPath": "/data"}]}
+    volumes = [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]
+    return [*app(fields=mounts, volumes=volumes), obj("PersistentVolumeClaim", "data", spec=CLAIM)]
 
 
 @pytest.mark.slow
@@ -332,7 +333,8 @@ def test_only_a_service_of_the_base_can_get_a_new_outage(
 ):
     ask_only(monkeypatch, Question.ROLLOUT)
     code, out = gate(old, new, "--format=markdown")
-    assert (code, REGRESSION in out) == (expected_code, bool(expected_code)) and "down " in out
+    assert (code, REGRESSION in out) == (expected_code, bool(expected_code)), out
+    assert "down " in out
 
 
 @pytest.mark.slow
