@@ -6,8 +6,9 @@ ResourceQuotas and unscheduled pods. Kubelets do not renew leases, and the kubel
 readiness is Unknown is permanently down. No volume needs to be attached. A control plane without
 kubelets is not assumed to have converged, so its controllers have yet to start.
 
-With ``adopts_running``, only ReplicaSets and pods are imported, into an ordinary initial state.
-That does not scale as far, but has every controller, heartbeats and scripted containers.
+With ``adopts_running``, only pods, ReplicaSets and old ControllerRevisions are imported, into an
+ordinary initial state. That does not scale as far, but has every controller, heartbeats and
+scripted containers.
 """
 
 from __future__ import annotations
@@ -16,6 +17,7 @@ from collections.abc import Iterable, Mapping
 from functools import cache
 from typing import Any
 
+from wavetank.model.api.controller_revision import ControllerRevision
 from wavetank.model.api.daemon_set import DaemonSet
 from wavetank.model.api.devices import DRA_KINDS
 from wavetank.model.api.kinds import kind_by_name, owner_of, store_key_of
@@ -41,6 +43,7 @@ from wavetank.model.controllers.node_lifecycle import ready_condition_status
 from wavetank.model.controllers.revisions import (
     REVISION_HASH_LABEL,
     new_revision,
+    revision_name_of,
     template_to_patch,
 )
 from wavetank.model.etcd.mvcc import Store
@@ -151,14 +154,23 @@ def store_adopted_objects(
     now: Moment,
     recorded: Mapping[str, str] = FrozenMap(),
 ) -> tuple[Store, IdGenerator]:
-    """Store ReplicaSets and pods that passed admission earlier, with new UIDs and no status.
+    """Store pods, ReplicaSets and old revisions, with new UIDs, no status and no admission.
 
     Each follows its owner, which it refers to by name. ``recorded`` are the template hashes of
-    the configuration.
+    the configuration. The last revision of a StatefulSet becomes its current revision.
     """
     for obj in objects:
         uid, ids = ids.uid()
-        obj = _with_stored_owner(store, evolve(obj, status=type(obj.status)()), recorded)
+        owner = _stored_owner(store, obj)
+        if not isinstance(obj, ControllerRevision):
+            obj = evolve(obj, status=type(obj.status)())
+        elif isinstance(owner, StatefulSet):
+            status = evolve(owner.status, current_revision=obj.metadata.name)
+            store = store.put(store_key_of(owner), evolve(owner, status=status))
+        if owner is not None:
+            obj = evolve(obj, metadata=evolve(obj.metadata, owner_references=(owner_of(owner),)))
+        if isinstance(obj, Pod) and isinstance(owner, StatefulSet | DaemonSet):
+            obj = _with_known_revision(store, obj, owner, recorded)
         if isinstance(obj, Pod):
             obj = evolve(obj, spec=tolerating_node_loss(obj.spec))
         meta = evolve(obj.metadata, uid=Uid(uid), generation=1, creation_timestamp=now)
@@ -170,20 +182,27 @@ def store_adopted_objects(
     return store, ids
 
 
-def _with_stored_owner(store: Store, obj: Any, recorded: Mapping[str, str]) -> Any:
-    """Refer to the stored owner. A pod of a StatefulSet or DaemonSet gets its current revision."""
-    reference, meta = controller_of(obj), obj.metadata
+def _stored_owner(store: Store, obj: Any) -> Any:
+    reference = controller_of(obj)
     if reference is None:
-        return obj
-    placeholder = kind_by_name(reference.kind).cls(ObjectMeta(reference.name, meta.namespace))
-    owner, labels = store.keys[store_key_of(placeholder)].value, meta.labels
-    if isinstance(owner, StatefulSet | DaemonSet):
-        patch = template_to_patch(owner.spec.template)
-        revision = new_revision(owner, patch, 1, 0, recorded).metadata
-        is_named = isinstance(owner, StatefulSet)
-        value = revision.name if is_named else revision.labels[REVISION_HASH_LABEL]
-        labels = labels.set(REVISION_HASH_LABEL, value)
-    return evolve(obj, metadata=evolve(meta, labels=labels, owner_references=(owner_of(owner),)))
+        return None
+    meta = ObjectMeta(reference.name, obj.metadata.namespace)
+    return store.keys[store_key_of(kind_by_name(reference.kind).cls(meta))].value
+
+
+def _with_known_revision(
+    store: Store, pod: Pod, owner: StatefulSet | DaemonSet, recorded: Mapping[str, str]
+) -> Pod:
+    """Give a pod the revision of its owner's template, unless its own revision is stored."""
+    own = ControllerRevision(ObjectMeta(revision_name_of(owner, pod), pod.metadata.namespace))
+    if store_key_of(own) in store.keys:
+        return pod
+    revision = new_revision(owner, template_to_patch(owner.spec.template), 1, 0, recorded).metadata
+    value = (
+        revision.name if isinstance(owner, StatefulSet) else revision.labels[REVISION_HASH_LABEL]
+    )
+    labels = pod.metadata.labels.set(REVISION_HASH_LABEL, value)
+    return evolve(pod, metadata=evolve(pod.metadata, labels=labels))
 
 
 def _initial_process(controller: Controller, config: KubeConfig) -> Process:

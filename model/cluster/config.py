@@ -206,8 +206,9 @@ class KubeConfig(LegacySwitches):
     - ``bootstrap_until``: before this time on the clock, in-cluster webhooks are not yet registered
       and pods become ready without a quorum, a load or the Services that their probes need.
       ``start_converged`` sets it if a cold start deadlocks.
-    - ``adopts_running``: ``running`` adds to ``objects``. It has the ReplicaSets and pods that
-      a dump or a chosen placement gives, and the kubelets start these pods where they are bound.
+    - ``adopts_running``: ``running`` adds to ``objects``. It has the pods that a dump or a
+      chosen placement gives, after their ReplicaSets or old ControllerRevisions. The kubelets start
+      these pods where they are bound.
     - ``counts_devices``: the scheduler counts the devices that pods request even if the initial
       objects include no DRA object, because clients may create them.
     - ``disabled_controllers``: the controllers and schedulers that do not run, although the other

@@ -18,7 +18,7 @@ from wavetank.model.api.daemon_set import DaemonSet
 from wavetank.model.api.json_mapping import FrozenJson, freeze, thaw
 from wavetank.model.api.kinds import owner_of
 from wavetank.model.api.meta import ObjectMeta, key_of
-from wavetank.model.api.pod import PodTemplate
+from wavetank.model.api.pod import Pod, PodTemplate
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.apiserver.requests import Create, Get, Response
 from wavetank.model.client.effects import Effect
@@ -69,6 +69,12 @@ def template_from_patch(patch: FrozenJson) -> PodTemplate:
 def hash_controller_revision(patch: FrozenJson, collisions: int) -> str:
     """Return the hash that names a revision; ``collisions`` changes it."""
     return digest((patch, collisions))[:8]
+
+
+def revision_name_of(owner: RevisionOwner, pod: Pod) -> str:
+    """Return the name of a pod's revision. The label of a DaemonSet's pod has only the hash."""
+    label = pod.metadata.labels.get(REVISION_HASH_LABEL, "")
+    return label if isinstance(owner, StatefulSet) else f"{owner.metadata.name}-{label}"
 
 
 def sync_revision_history(

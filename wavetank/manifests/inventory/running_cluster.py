@@ -1,7 +1,8 @@
 """Builds a configuration that starts from a dump of a running cluster, with each pod on its node.
 
 The dump's workloads and other desired objects become ``objects``, as those of manifests do. Its
-ReplicaSets and pods become ``running``. Controllers recreate the rest, such as EndpointSlices.
+pods, ReplicaSets and old ControllerRevisions become ``running``. Controllers recreate the rest,
+such as EndpointSlices.
 """
 
 from __future__ import annotations
@@ -23,6 +24,7 @@ from wavetank.manifests.inventory.dumped_objects import (
     is_node_not_ready,
     top_level_owner,
 )
+from wavetank.manifests.inventory.dumped_revisions import old_revisions
 from wavetank.manifests.inventory.dumped_workloads import (
     newest_pod,
     reconstruct_replica_set,
@@ -37,6 +39,7 @@ from wavetank.manifests.inventory.initial_objects import (
 from wavetank.manifests.inventory.placeholders import class_references, find_external_dependencies
 from wavetank.manifests.inventory.pod_index import Owner
 from wavetank.manifests.inventory.workloads import kind_and_key_of
+from wavetank.model.api.controller_revision import ControllerRevision
 from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, freeze
 from wavetank.model.api.meta import ObjectMeta, OwnerReference, controller_of, is_deleting, key_of
 from wavetank.model.api.node import IS_READY, READY, Node
@@ -50,9 +53,10 @@ from wavetank.model.cluster.cluster_import import UNREADY_GATE
 from wavetank.model.controllers.disruption import needs_controller_scale
 from wavetank.model.controllers.new_replica_set import POD_TEMPLATE_HASH_LABEL, has_same_template
 from wavetank.model.controllers.persistent_volume import BIND_COMPLETED_ANNOTATION
+from wavetank.model.controllers.revisions import RevisionOwner
 from wavetank.model.semantic_types import Uid
 
-Adopted = TypeVar("Adopted", Pod, ReplicaSet)
+Adopted = TypeVar("Adopted", Pod, ReplicaSet, ControllerRevision)
 
 MAX_NAMED = 3
 """The most objects that a note names."""
@@ -98,7 +102,7 @@ def load_running_cluster(paths: Sequence[str], dump: Manifests) -> ManifestModel
 class _DumpedCluster:
     """A dump, divided into the desired state and what was running.
 
-    - ``running``: the ReplicaSets of Deployments and the pods, each after its owner.
+    - ``running``: the pods, their ReplicaSets and their old revisions, each after its owner.
     - ``assumptions``: each assumption, with the objects that it concerns.
     """
 
@@ -150,6 +154,8 @@ class _DumpedCluster:
         if isinstance(workload, Deployment):
             self._add_revisions(workload, kept)
             return
+        if isinstance(workload, RevisionOwner):
+            self._add_old_revisions(workload, pods)
         for pod in kept:
             name, node = pod.metadata.name, pod.spec.node_name
             if owner.kind == Node.kind and name.endswith(f"-{node}"):
@@ -211,6 +217,21 @@ class _DumpedCluster:
                 replica_set = evolve(replica_set, metadata=meta)
             self.running.append(owned_by(as_initial_object(replica_set), deployment))
             self.running += (self._adopted(pod, replica_set) for pod in members)
+
+    def _add_old_revisions(self, owner: RevisionOwner, pods: Sequence[Pod]) -> None:
+        """Add the old revisions of the owner's pods, so that its controller goes on updating."""
+        revisions = [*old_revisions(owner, pods, self._dump.of_kind(ControllerRevision.kind))]
+        if not revisions:
+            return
+        images = {each.image for each in owner.spec.template.spec.containers}
+        is_rolling = owner.spec.update_strategy.type != "OnDelete"
+        if owner.kind == "DaemonSet" and is_rolling and not images.isdisjoint(self.failing_images):
+            # Every pod starts unready, and the controller replaces all unready old pods at once.
+            sentence = "a DaemonSet whose new image fails keeps its old pods, counted as updated"
+        else:
+            sentence = "rollouts in progress finish first, as far as their strategy allows"
+            self.running += (owned_by(each, owner) for each in revisions)
+        self._assume(sentence, kind_and_key_of(owner))
 
     def _adopted(self, pod: Pod, owner: Any) -> Pod:
         """Return the pod as it is stored. It keeps its status, which has its start-up time."""

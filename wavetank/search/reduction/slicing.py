@@ -12,7 +12,9 @@ from typing import Any
 
 from attrs import evolve
 
+from wavetank.manifests.inventory.dumped_revisions import is_revision_of
 from wavetank.manifests.inventory.workloads import kind_and_key_of
+from wavetank.model.api.controller_revision import ControllerRevision
 from wavetank.model.api.kinds import kind_by_name
 from wavetank.model.api.meta import ObjectMeta, controller_of, is_deleting, key_of
 from wavetank.model.api.node import Node
@@ -129,7 +131,10 @@ def representative_nodes(room: Room, kept: Collection[Unit]) -> set[str]:
 
 
 def _adopted(graph: DependencyGraph, unit: Unit) -> Iterator[Any]:
-    """Yield a workload's ReplicaSets and pods, as ``KubeConfig.running`` has them."""
+    """Yield a workload's old revisions, ReplicaSets and pods, as in ``KubeConfig.running``."""
+    for obj in graph.plane.config.running or ():
+        if isinstance(obj, ControllerRevision) and is_revision_of(unit.obj, obj):
+            yield obj
     for obj in unit.stored if unit.obj.kind not in (*_JOB_KINDS, Pod.kind) else ():
         is_live = isinstance(obj, Pod) and not is_terminal(obj) and not is_deleting(obj)
         if controller_of(obj) is not None and (obj.kind == "ReplicaSet" or is_live):
