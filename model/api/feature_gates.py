@@ -136,9 +136,6 @@ FEATURE_GATES: Mapping[str, FeatureGate] = {
 
 UNIMPLEMENTED_GATES = ("HPAScaleToZero", "TaintTolerationComparisonOperators")
 
-GATES_ENABLED_IN_MODEL = frozenset({MAX_UNAVAILABLE_GATE})
-"""Gates that count as on for an object that sets their field, unless they are turned off."""
-
 
 def is_on_by_default(gate: str, release: str = RELEASE) -> bool:
     """Return whether a release such as ``1.34`` has the gate on by default."""
@@ -149,15 +146,15 @@ def is_on_by_default(gate: str, release: str = RELEASE) -> bool:
 def disabled_gates(
     settings: Mapping[str, bool] | None = None, release: str = RELEASE
 ) -> frozenset[str]:
-    """Return the gates that are off in the model of a release, after applying ``settings``."""
-    defaults = {
-        gate: gate in GATES_ENABLED_IN_MODEL or is_on_by_default(gate, release)
-        for gate in FEATURE_GATES
-    }
-    return frozenset(gate for gate, is_on in (defaults | dict(settings or {})).items() if not is_on)
+    """Return the gates that are off in a release, after applying ``settings``."""
+    stated = settings or {}
+    return frozenset(
+        gate for gate in FEATURE_GATES if not stated.get(gate, is_on_by_default(gate, release))
+    )
 
 
-DISABLED_BY_DEFAULT = disabled_gates()
+DISABLED_BY_DEFAULT = disabled_gates() - {MAX_UNAVAILABLE_GATE}
+"""The gates that are off for every request. Each cluster decides that of StatefulSets itself."""
 
 
 def parse_gate_settings(text: str, also: Collection[str] = ()) -> dict[str, bool]:

@@ -6,10 +6,9 @@ plugins, and their status updates get an entry in ``managedFields``.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from typing import Any
 
-from wavetank.model.api.feature_gates import FEATURE_GATES, is_on_by_default
+from wavetank.model.api.feature_gates import disabled_gates
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.storage import PersistentVolumeClaim
 from wavetank.model.apiserver.admission import config
@@ -34,13 +33,6 @@ OPTIONAL_PLUGINS = (*config.ALL_ORDERED_PLUGINS, config.VALIDATING_POLICY_PLUGIN
 """The names that ``--disable-admission-plugins`` accepts."""
 
 
-def disabled_feature_gates(settings: Mapping[str, bool], release: str) -> frozenset[str]:
-    """Return the feature gates that are off in a release, after applying ``settings``."""
-    return frozenset(
-        gate for gate in FEATURE_GATES if not settings.get(gate, is_on_by_default(gate, release))
-    )
-
-
 def complete_cluster_admission(base: Admission, cluster: Any) -> Admission:
     """Return the admission configuration for the ``KubeConfig`` of a complete cluster."""
     disabled = cluster.disabled_admission_plugins
@@ -51,7 +43,7 @@ def complete_cluster_admission(base: Admission, cluster: Any) -> Admission:
     return evolve(
         base,
         plugins=(*plugins, config.EPHEMERAL_CLAIMS_PLUGIN, config.CEL_COMPILATION_PLUGIN),
-        disabled_gates=disabled_feature_gates(cluster.feature_gates, cluster.release),
+        disabled_gates=disabled_gates(cluster.feature_gates, cluster.release),
     )
 
 

@@ -68,8 +68,10 @@ def handle_patch(
     if request.subresource not in ("", *route.row.subresources):
         return Response(404, "NotFound", f"{request.kind} has no {request.subresource} subresource")
 
+    disabled = terms.admission.disabled_gates
+
     def desired_object(found: KeyValue) -> DesiredObject:
-        return _patch_stored_object(request, route, found, now)
+        return _patch_stored_object(request, route, found, now, disabled)
 
     try:
         response: Response = yield from handle_http_update(
@@ -77,7 +79,9 @@ def handle_patch(
         )
         if response.code != 404 or request.type != "apply" or request.subresource:
             return response
-        new = _decode_patched_object(_apply_patch_to_json(request, route, None, now), route)
+        new = _decode_patched_object(
+            _apply_patch_to_json(request, route, None, now), route, disabled
+        )
     except Unreadable as error:
         return Response(error.code, "BadRequest", str(error))
     except Refused as error:
@@ -149,7 +153,7 @@ def _apply_patch_to_json(
 
 
 def _patch_stored_object(
-    request: Patch, route: Route, found: KeyValue, now: Moment
+    request: Patch, route: Route, found: KeyValue, now: Moment, disabled: frozenset[str]
 ) -> DesiredObject:
     """Return the result of patching the stored object. Raises on a malformed patch."""
     stored = found.value
@@ -164,21 +168,21 @@ def _patch_stored_object(
             raise invalid_patch_result_error("spec.replicas: expected a whole number")
         scaled = with_replicas(stored, replicas, route.row.schema)
         return DesiredObject(scaled, resource_version_in_body(after) or found.mod_revision)
-    obj = _decode_patched_object(after, route)
+    obj = _decode_patched_object(after, route, disabled)
     if request.type != "apply" and "managedFields" in stored.metadata.rest:
         schema, time = merge_schema_of(route.row), format_time(now)
         new = _patch_target_json(request, route, obj, found.mod_revision)
         tracked = track_update(before, new, request.manager, schema, time, route.subresource)
-        obj = _decode_patched_object(tracked, route)
+        obj = _decode_patched_object(tracked, route, disabled)
     return DesiredObject(
-        _restore_unpatched_fields(stored, _decode_patched_object(before, route), obj),
+        _restore_unpatched_fields(stored, _decode_patched_object(before, route, disabled), obj),
         resource_version_in_body(after),
     )
 
 
-def _decode_patched_object(data: dict[str, Any], route: Route) -> Any:
+def _decode_patched_object(data: dict[str, Any], route: Route, disabled: frozenset[str]) -> Any:
     try:
-        obj, _ = decode_request_object(data, route)
+        obj, _ = decode_request_object(data, route, disabled=disabled)
     except Unreadable as error:
         raise invalid_patch_result_error(str(error)) from None
     return default_client_object(check_name_and_namespace(obj, route))

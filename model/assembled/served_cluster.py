@@ -11,6 +11,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from wavetank.model.api.account import ServiceAccount
+from wavetank.model.api.feature_gates import disabled_gates
 from wavetank.model.api.meta import KubeObject, ObjectMeta, key_of
 from wavetank.model.api.namespace import SYSTEM_NAMESPACES, Namespace
 from wavetank.model.api.node import Node
@@ -22,7 +23,6 @@ from wavetank.model.api.untyped_fields import with_missing_defaults
 from wavetank.model.api.volume_binding import DEFAULT_CLASS_ANNOTATION
 from wavetank.model.apiserver.admission.pod_volumes import mark_ephemeral_claims
 from wavetank.model.apiserver.body_decoding import without_gated_fields
-from wavetank.model.apiserver.complete_cluster import disabled_feature_gates
 from wavetank.model.apiserver.range_allocator import offset_to_ip
 from wavetank.model.assembled.kube import HTTP_CLIENT_CONTROLLERS as HTTP_CLIENT_CONTROLLERS
 from wavetank.model.cluster.config import KubeConfig
@@ -65,7 +65,7 @@ def complete_cluster_config(
 ) -> KubeConfig:
     """Return the configuration with the behaviour and the objects of any real cluster.
 
-    - ``feature_gates``: the gates that differ from the release's defaults.
+    - ``feature_gates``: the gates that differ from the release's defaults, or from ``config``.
     - ``storage_class``: add a default StorageClass, unless the objects include one.
 
     If ``config.controllers`` is set, no controller is added. A complete cluster is returned as is.
@@ -73,8 +73,9 @@ def complete_cluster_config(
     if config.complete:
         return config
     config = with_namespaces(with_present_rules(config))
-    disabled_gates = disabled_feature_gates(feature_gates, config.release)
-    objects = [without_gated_fields(each, disabled_gates) for each in config.objects]
+    gates = config.feature_gates.update(feature_gates)
+    disabled = disabled_gates(gates, config.release)
+    objects = [without_gated_fields(each, disabled) for each in config.objects]
     objects = [mark_ephemeral_claims(each) if isinstance(each, Pod) else each for each in objects]
     namespaces = [each for each in objects if isinstance(each, Namespace)]
     present = {(each.kind, key_of(each)) for each in objects}
@@ -85,7 +86,7 @@ def complete_cluster_config(
     return evolve(
         config,
         complete=True,
-        feature_gates=FrozenMap(feature_gates),
+        feature_gates=gates,
         nodes=tuple(map(_as_registered_node, config.nodes)),
         objects=(
             *namespaces,

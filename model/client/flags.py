@@ -47,9 +47,6 @@ COUNTED_DELETIONS_FLAG = "daemonset-counts-deletions"
 A deletion can then be counted twice, so that a rollout exceeds maxUnavailable (anomaly D22).
 """
 
-NO_MAX_UNAVAILABLE_FLAG = "statefulset-ignores-max-unavailable"
-"""A model-only flag: with 1, the gate MaxUnavailableStatefulSet is off for every StatefulSet."""
-
 TERMINATING_VICTIMS_FLAG = "scheduler-preempts-terminating-pods"
 """A model-only flag: with 1, a victim that is already terminating is marked and deleted again.
 
@@ -66,7 +63,6 @@ FLAG_DEFAULTS: FrozenMap[str, int] = FrozenMap(
         CRON_JOB_LOOKUP_FLAG: 0,
         NO_TAINT_RETRY_FLAG: 0,
         COUNTED_DELETIONS_FLAG: 0,
-        NO_MAX_UNAVAILABLE_FLAG: 0,
         TERMINATING_VICTIMS_FLAG: 0,
         "large-cluster-size-threshold": 50,
         "max-endpoints-per-slice": 100,

@@ -67,6 +67,10 @@ class LegacySwitches:
 LEGACY_FIELDS = tuple(each.name for each in setting_fields(LegacySwitches))
 
 
+REMOVED_GATE_FLAG = "statefulset-ignores-max-unavailable"
+"""A flag in files before trace format 16. It turned off a feature gate that is off anyway."""
+
+
 class Unstated(IntEnum):
     """A legacy flag that is off because a file lacks it. A new run turns it on."""
 
@@ -75,4 +79,6 @@ class Unstated(IntEnum):
 
 def flags_from_stored(stored: FrozenMap[str, int]) -> FrozenMap[str, int]:
     """Return the flags of a file as ``KubeConfig.flags``. This reverses ``stored_flags``."""
-    return FrozenMap({**dict.fromkeys(LEGACY_FLAGS, Unstated.OFF), **stored})
+    return FrozenMap(
+        {**dict.fromkeys(LEGACY_FLAGS, Unstated.OFF), **stored.discard(REMOVED_GATE_FLAG)}
+    )

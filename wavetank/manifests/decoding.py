@@ -19,7 +19,7 @@ from wavetank.manifests.dump_gaps import MASK
 from wavetank.manifests.gated_fields import (
     current_disabled_gates,
     disabled_field_errors,
-    off_by_default_field_warnings,
+    dropped_field_warnings,
 )
 from wavetank.manifests.kind_lookup import is_exported, qualified_kind, resolve_kind
 from wavetank.manifests.located_yaml import (
@@ -238,7 +238,7 @@ def field_warnings(row: Kind, item: LocatedValue, place: SourceLocation) -> list
         found = values_with_unsupported_pattern(item.plain(), row.schema.root)
     elif row.kind == "StatefulSet" and not has_field(item, ("metadata", "uid")):
         warning_id = "feature-gate-assumed"
-        found = off_by_default_field_warnings(item.plain(), "apps/v1/StatefulSet")
+        found = dropped_field_warnings(item.plain())
     else:
         return []
     return [

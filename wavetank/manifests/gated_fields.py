@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from functools import cache
@@ -10,11 +10,14 @@ from typing import Any
 
 from wavetank.core.context_variables import setting
 from wavetank.core.errors import errors_at
-from wavetank.manifests.target_cluster import NEXT_RELEASE_HINT, current_target_cluster
+from wavetank.manifests.target_cluster import (
+    NEXT_RELEASE_HINT,
+    accepts_next_release,
+    current_target_cluster,
+)
 from wavetank.model.api.causes import Cause, FeatureGateCause
 from wavetank.model.api.feature_gates import (
     FEATURE_GATES,
-    GATES_ENABLED_IN_MODEL,
     disabled_gate_cause,
     disabled_gates,
     gated_fields,
@@ -23,6 +26,8 @@ from wavetank.model.api.feature_gates import (
 )
 from wavetank.model.api.next_release import NEXT_RELEASE, new_fields
 from wavetank.model.api.schema.tables import RELEASE
+from wavetank.model.api.stateful_set import MAX_UNAVAILABLE_GATE
+from wavetank.model.cluster.stateful_set_gate import has_max_unavailable
 from wavetank.model.frozen_map import FrozenMap
 
 _NO_SETTINGS: FrozenMap[str, bool] = FrozenMap()
@@ -40,13 +45,16 @@ def override_feature_gates(text: str) -> Iterator[None]:
 
 
 def current_disabled_gates() -> frozenset[str]:
-    """Return the gates that are off for the manifests being read."""
+    """Return the gates whose fields are errors in the manifests being read.
+
+    Many charts set a StatefulSet's ``maxUnavailable``, so that only gets a warning.
+    """
     return _disabled_gates(_settings.get(), current_target_cluster().accepted_release)
 
 
 @cache
 def _disabled_gates(settings: FrozenMap[str, bool], release: str) -> frozenset[str]:
-    return disabled_gates(settings, release).intersection(FEATURE_GATES)
+    return disabled_gates(settings, release) - {MAX_UNAVAILABLE_GATE}
 
 
 def is_gate_enabled(gate: str) -> bool:
@@ -56,17 +64,11 @@ def is_gate_enabled(gate: str) -> bool:
     return _settings.get().get(gate, False)
 
 
-def _assumed_gates() -> frozenset[str]:
-    """Return the gates that the model has on, although the cluster may have them off."""
-    release = current_target_cluster().accepted_release
-    unset = GATES_ENABLED_IN_MODEL.difference(_settings.get())
-    return frozenset(gate for gate in unset if not is_on_by_default(gate, release))
-
-
-def enabled_controller_gates() -> FrozenMap[str, bool]:
-    """Return the gates that are known to be on, and that change what a controller does."""
-    enabled = GATES_ENABLED_IN_MODEL - current_disabled_gates() - _assumed_gates()
-    return FrozenMap(dict.fromkeys(enabled, True))
+def controller_gates(objects: Iterable[Any]) -> FrozenMap[str, bool]:
+    """Return ``KubeConfig.feature_gates``. A field that a real API server kept has its gate on."""
+    is_dumped = any(each.metadata.uid and has_max_unavailable(each) for each in objects)
+    is_on = _settings.get().get(MAX_UNAVAILABLE_GATE, is_dumped or accepts_next_release())
+    return FrozenMap({MAX_UNAVAILABLE_GATE: True} if is_on else {})
 
 
 def disabled_field_errors(data: Any, struct: str) -> Iterator[Cause]:
@@ -88,11 +90,12 @@ def describe_newer_default(gate: str) -> str:
     return f"; {NEXT_RELEASE_HINT}" if is_new and gate not in _settings.get() else ""
 
 
-def off_by_default_field_warnings(data: Any, struct: str) -> Iterator[tuple[str, str]]:
-    """Yield (path, warning) for each field that the model honours and a default cluster drops."""
-    for path, gate in gated_fields(data, struct, _assumed_gates()):
+def dropped_field_warnings(stateful_set: Any) -> Iterator[tuple[str, str]]:
+    """Yield (path, warning) if the cluster drops the ``maxUnavailable`` in this JSON data."""
+    disabled = frozenset(() if controller_gates(()) else (MAX_UNAVAILABLE_GATE,))
+    for path, gate in gated_fields(stateful_set, "apps/v1/StatefulSet", disabled):
         yield (
             path,
-            f"simulated with the feature gate {gate} on; Kubernetes {RELEASE} has it off by "
-            "default, and then drops this field",
+            f"Kubernetes {RELEASE} drops this field, and replaces one pod at a time, unless the "
+            f"feature gate {gate} is on",
         )

@@ -1,6 +1,7 @@
 """The cluster that manifests are read for, as stated by ``--kube-version`` and ``--api-versions``.
 
-It decides how charts are rendered, and which objects are accepted. It never changes the model.
+It decides how charts are rendered, and which objects are accepted. In the model, it changes only
+the feature gate MaxUnavailableStatefulSet.
 """
 
 from __future__ import annotations

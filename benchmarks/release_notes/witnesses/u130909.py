@@ -3,6 +3,7 @@
 from benchmarks.release_notes.witnesses.requests_support import workload
 from tests.core.defects.upstream.batch_support import Run, pod_spec
 from wavetank.model.cluster.users import Apply
+from wavetank.model.frozen_map import FrozenMap
 
 
 def harm() -> str | None:
@@ -17,7 +18,13 @@ def harm() -> str | None:
         )
         for image in ("web:1", "web:2")
     )
-    run = Run(old, edits=(new,), nodes=1, controllers=("statefulset-controller", "scheduler"))
+    run = Run(
+        old,
+        edits=(new,),
+        nodes=1,
+        controllers=("statefulset-controller", "scheduler"),
+        feature_gates=FrozenMap({"MaxUnavailableStatefulSet": True}),
+    )
     run.rounds(10)
     run.do(Apply("StatefulSet default/web#2"))
     run.rounds(7)

@@ -144,7 +144,7 @@ def statefulset_converges(
 
 def _must_be_replaced(plane: ControlPlane, owner: StatefulSet, pod: Pod) -> bool:
     """Return whether a rolling update must replace an unhealthy pod, and not wait for it."""
-    if is_ordered_ready(owner) or counts_unavailable_pods(plane.config, owner):
+    if is_ordered_ready(owner) or counts_unavailable_pods(plane.config):
         return False
     is_in_update = parse_ordinal(pod.metadata.name) in ordinals_to_update(owner)
     return is_in_update and _is_old_and_unready(pod, owner)

@@ -16,7 +16,6 @@ from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.stateful_set import MAX_UNAVAILABLE_GATE, StatefulSet
 from wavetank.model.api.storage import PersistentVolumeClaim
-from wavetank.model.client.flags import NO_MAX_UNAVAILABLE_FLAG
 from wavetank.model.client.view import View
 from wavetank.model.cluster.config import KubeConfig
 
@@ -54,12 +53,9 @@ def ordinals_to_update(owner: StatefulSet) -> range:
     return desired_ordinals(owner)[0 if update is None else update.partition :]
 
 
-def counts_unavailable_pods(settings: View | KubeConfig, owner: StatefulSet) -> bool:
+def counts_unavailable_pods(settings: View | KubeConfig) -> bool:
     """Return whether maxUnavailable limits an update. If not, it waits only for higher ordinals."""
-    update = owner.spec.update_strategy.rolling_update
-    is_stated = update is not None and update.max_unavailable is not None
-    is_on = settings.feature_gates.get(MAX_UNAVAILABLE_GATE, is_stated)
-    return is_on and NO_MAX_UNAVAILABLE_FLAG not in settings.flags
+    return settings.feature_gates.get(MAX_UNAVAILABLE_GATE, False)
 
 
 def max_unavailable(owner: StatefulSet) -> int:

@@ -335,7 +335,7 @@ def _find_omitted_work(sync: SetSync) -> Iterator[str]:
             if (pod := pods.get(ordinal)) and not is_deleting(pod) and _is_outdated(sync, pod)
         ]
         unavailable = [each for each in desired if not _is_available(sync, pods.get(each))]
-        if counts_unavailable_pods(sync.view, owner):
+        if counts_unavailable_pods(sync.view):
             budget = max_unavailable(owner) - len(unavailable)
         else:
             budget = 1 if max(unavailable, default=0) <= max(outdated, default=0) else 0

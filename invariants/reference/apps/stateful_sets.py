@@ -197,7 +197,7 @@ def statefulset_updates_in_reverse_ordinal_order(
         each for each in ordinals if each in gone or not _is_available(pods.get(each), owner, now)
     ]
     limit = max_unavailable(owner)
-    if not counts_unavailable_pods(seen.view, owner):
+    if not counts_unavailable_pods(seen.view):
         if unavailable and unavailable[-1] > ordinal:
             yield f"{seen.sentence()}, although the higher ordinal {unavailable[-1]} is unavailable"
     elif ordinal not in unavailable and len(unavailable) >= limit:

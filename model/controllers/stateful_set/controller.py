@@ -29,7 +29,6 @@ from wavetank.model.client.effects import (
     requeue_after_error,
     with_availability_timer,
 )
-from wavetank.model.client.flags import NO_MAX_UNAVAILABLE_FLAG
 from wavetank.model.client.view import View
 from wavetank.model.controllers.adoption import claim_objects, keys_for_orphan
 from wavetank.model.controllers.deployment_scaling import resolve_int_or_percent
@@ -348,12 +347,7 @@ def outdated_pods(sync: SyncContext) -> list[Pod]:
 
 
 def _has_max_unavailable_gate(sync: SyncContext) -> bool:
-    """Return whether the gate is on. Without it, an API server drops ``maxUnavailable``."""
-    if sync.view.flag(NO_MAX_UNAVAILABLE_FLAG):
-        return False
-    update = sync.owner.spec.update_strategy.rolling_update
-    has_field = update is not None and update.max_unavailable is not None
-    return sync.view.feature_gates.get(MAX_UNAVAILABLE_GATE, has_field)
+    return sync.view.feature_gates.get(MAX_UNAVAILABLE_GATE, False)
 
 
 def resolve_max_unavailable(owner: StatefulSet) -> int:

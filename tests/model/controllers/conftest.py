@@ -41,6 +41,7 @@ class ControllerDriver:
         self.kinds = (*controller.kinds, *optional)
         self.objects: dict[str, dict[str, Any]] = {kind: {} for kind in self.kinds}
         self.now = 0
+        self.feature_gates: FrozenMap[str, bool] = FrozenMap()
         self.asked: list[Request] = []
         self.observed: list[Observation] = []
 
@@ -53,7 +54,9 @@ class ControllerDriver:
             )
             for kind in self.kinds
         )
-        return ProcessEnvironment(View(self.kinds, caches, self.now))
+        return ProcessEnvironment(
+            View(self.kinds, caches, self.now, feature_gates=self.feature_gates)
+        )
 
     def sees(self, *objects: Any) -> None:
         """Its informers receive these objects, as they are now."""

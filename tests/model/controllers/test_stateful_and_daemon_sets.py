@@ -104,6 +104,7 @@ def test_parallel_policy_creates_all_pods_at_once(sets: Any) -> None:
 
 
 def test_pods_below_the_partition_are_not_updated(sets: Any) -> None:
+    sets.feature_gates = FrozenMap({"MaxUnavailableStatefulSet": True})
     update = StatefulSetUpdateStrategy(rolling_update=RollingUpdateStatefulSetStrategy(2, "100%"))
     db = stateful_set(update_strategy=update)
     sets.sees(db, *(pod(f"db-{n}", db) for n in range(3)))
@@ -111,6 +112,7 @@ def test_pods_below_the_partition_are_not_updated(sets: Any) -> None:
 
 
 def test_rolling_update_replaces_up_to_max_unavailable_pods(sets: Any) -> None:
+    sets.feature_gates = FrozenMap({"MaxUnavailableStatefulSet": True})
     update = StatefulSetUpdateStrategy(rolling_update=RollingUpdateStatefulSetStrategy(0, 2))
     db = stateful_set(update_strategy=update)
     sets.sees(db, *(pod(f"db-{n}", db) for n in range(3)))

@@ -7,7 +7,6 @@ from tests.checks import small_inputs as small
 from tests.fidelity.test_apply import manifest
 from tests.stateful.differences.runs import warnings_of, workload
 from tests.stateful.test_node_rules import app
-from wavetank import FrozenMap, KubeConfig
 from wavetank.stateful import KubeMachine
 from wavetank.stateful.differences import controllers
 from wavetank.stateful.differences.history import RunHistory
@@ -24,13 +23,6 @@ def warnings_after(cluster, name, patch, **options):
     assert cluster.kubectl.patch(name, patch, **options)
     cluster.run_for(10)
     return warnings_of(cluster)
-
-
-def test_max_unavailable_without_a_stated_gate(start, is_met):
-    gates = FrozenMap({} if is_met else {"MaxUnavailableStatefulSet": True})
-    db = workload("StatefulSet", updateStrategy={"rollingUpdate": {"maxUnavailable": 2}})
-    cluster = start(db, config=KubeConfig(feature_gates=gates))
-    assert ("ignores by default" in warnings_after(cluster, "sts/db", ROLL_OUT)) is is_met
 
 
 def test_recreate_beside_a_failed_pod(start, is_met):

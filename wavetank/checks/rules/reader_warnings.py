@@ -21,7 +21,7 @@ FEATURE_GATE_ASSUMED = FindingType("feature-gate-assumed", "Field needs a featur
 
 DEFAULT_WARNING_FIXES = {
     UNCHECKED_PATTERN.id: "check the value with kubectl apply --dry-run=server",
-    FEATURE_GATE_ASSUMED.id: "enable the feature gate in the cluster, or remove the field",
+    FEATURE_GATE_ASSUMED.id: "remove the field, or pass --feature-gates if your cluster has it on",
 }
 """The fixes of the warnings that have none of their own."""
 

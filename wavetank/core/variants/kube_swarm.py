@@ -16,6 +16,7 @@ from wavetank.core.variants.kubelet import MIB, build_object
 from wavetank.core.variants.random_yaml import load_yaml_with_choices, resolve_choices
 from wavetank.model.api.selectors import Taint
 from wavetank.model.cluster.config import GIB, KubeConfig, example_node
+from wavetank.model.cluster.stateful_set_gate import with_gate_if_used
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.behaviour import Behaviour
@@ -49,12 +50,13 @@ def random_config(random: Random, subject: str = "") -> KubeConfig:
     for image, behaviour in fields.get("behaviours", {}).items():
         sizes = {name: behaviour[name] * MIB for name in _FIELDS_IN_MIB if name in behaviour}
         fields["behaviours"][image] = Behaviour(**_freeze_fields(behaviour | sizes))
-    return KubeConfig(
+    config = KubeConfig(
         max_user_operations=8,
         rare_user_operations=True,
         faults=FREQUENT_FAULTS,
         **_freeze_fields(fields),
     )
+    return with_gate_if_used(config)
 
 
 def _freeze_fields(fields: dict[str, Any]) -> dict[str, Any]:

@@ -9,7 +9,7 @@ from attrs import field
 from wavetank.core.errors import BadInput
 from wavetank.invariants.plurals import format_count
 from wavetank.manifests import Manifests
-from wavetank.manifests.gated_fields import enabled_controller_gates
+from wavetank.manifests.gated_fields import controller_gates
 from wavetank.manifests.inventory.attachments import mark_if_unattached
 from wavetank.manifests.inventory.default_cluster import spread_honours_taints
 from wavetank.manifests.inventory.devices import simulation_dra_objects
@@ -105,7 +105,7 @@ def build_kube_config(manifests: Manifests, *, for_solver: bool = True) -> tuple
         else (),
         granted=find_external_dependencies(manifests.objects),
         has_generated_nodes=not manifests.of_kind("Node") and any(map(cpu_load, objects)),
-        feature_gates=enabled_controller_gates(),
+        feature_gates=controller_gates(manifests.objects),
     )
     record_origins(config.objects, manifests)
     return config, not manifests.of_kind("Node")

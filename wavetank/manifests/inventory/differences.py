@@ -16,10 +16,9 @@ from wavetank.manifests.inventory.assumed_storage import (
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.selectors import matches
 from wavetank.model.api.service import Service
-from wavetank.model.api.stateful_set import MAX_UNAVAILABLE_GATE, StatefulSet
+from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.workloads import Deployment
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.controllers.stateful_set.controller import resolve_max_unavailable
 from wavetank.model.controllers.topology_hints import has_automatic_hints
 
 TOLERATED_SECONDS = 5
@@ -32,7 +31,6 @@ def describe_differences(objects: Sequence[Any], config: KubeConfig) -> Iterator
         if isinstance(each, Deployment | StatefulSet):
             yield from _describe_missed_requeue(each)
         if isinstance(each, StatefulSet):
-            yield from describe_assumed_gate(each, config, "rolls out")
             yield from _describe_early_availability(each)
         elif isinstance(each, Service):
             yield from _describe_automatic_hints(each)
@@ -48,19 +46,6 @@ def _describe_missed_requeue(owner: Deployment | StatefulSet) -> Iterator[str]:
         yield (
             f"{owner.kind} {key_of(owner)} has anti-affinity to other workloads; Kubernetes 1.34 "
             "may retry a pod that this has blocked only after 330 s"
-        )
-
-
-def describe_assumed_gate(owner: StatefulSet, config: KubeConfig, verb: str) -> Iterator[str]:
-    """Yield a note if a rollout depends on a feature gate that the user has not stated."""
-    update = owner.spec.update_strategy.rolling_update
-    if not (update and update.max_unavailable) or MAX_UNAVAILABLE_GATE in config.feature_gates:
-        return
-    if owner.spec.pod_management_policy == "Parallel" or resolve_max_unavailable(owner) > 1:
-        yield (
-            f"StatefulSet {key_of(owner)} {verb} with maxUnavailable, which Kubernetes ignores "
-            f"by default; set {MAX_UNAVAILABLE_GATE} as in your cluster, with --feature-gates or "
-            "KubeConfig(feature_gates=...)"
         )
 
 

@@ -36,9 +36,9 @@ from wavetank.programs.kubernetes.reenactment import (
     ControlRunMode,
     RealComponentReplay,
     ReplaySchedule,
+    depends_on_gate,
     schedules_for,
     step_duration_seconds,
-    with_max_unavailable,
 )
 from wavetank.programs.kubernetes.releases import KubernetesRelease
 from wavetank.programs.kubernetes.replay_plan import RealReplayPlan, plan_real_replay
@@ -166,7 +166,7 @@ class _ConfirmationRunner:
         self._trial = _recorded_trial(claim)
         self._schedules = schedules_for(claim.steps, claim.components, bool(claim.warm_up))
         config = claim.trace.config
-        if "statefulset-controller" in claim.components and with_max_unavailable(config) != config:
+        if "statefulset-controller" in claim.components and depends_on_gate(config):
             self._schedules += [evolve(each, has_gate=True) for each in self._schedules]
         self._expected: StateEntries = []
         self._requests, self._why_real_time = 0, ""
@@ -274,7 +274,9 @@ class _ConfirmationRunner:
             return self._play_trial(self._trial)
         config = claim.trace.config
         if schedule.has_gate:
-            config = with_max_unavailable(config)
+            config = evolve(
+                config, feature_gates=config.feature_gates.set(MAX_UNAVAILABLE_GATE, True)
+            )
         elif any(each.has_gate for each in self._schedules):  # first try the release's default
             config = evolve(
                 config, feature_gates=config.feature_gates.discard(MAX_UNAVAILABLE_GATE)

@@ -28,7 +28,8 @@ class GatedFeature:
     - ``gate``: the name of its feature gate.
     - ``first``, ``default``: the first minor releases that have it, and that have it on.
     - ``components``: a pattern for the start of the names of the components that need it.
-    - ``use``: a pattern that finds a use in a line of :func:`_config_as_searchable_text`.
+    - ``use``: a pattern that finds a use in a line of :func:`_config_as_searchable_text`, or ""
+      if only ``KubeConfig.feature_gates`` turns the gate on.
     """
 
     gate: str
@@ -66,7 +67,7 @@ FEATURES = (
     GatedFeature(
         "MatchLabelKeysInPodTopologySpread", 25, 27, _PLACEMENT_READERS, '"matchLabelKeys"'
     ),
-    GatedFeature("MaxUnavailableStatefulSet", 24, 37, _SETS, 'StatefulSet .*"maxUnavailable"'),
+    GatedFeature("MaxUnavailableStatefulSet", 24, 37, _SETS, ""),
     GatedFeature("MinDomainsInPodTopologySpread", 24, 27, "scheduler", '"minDomains"'),
     GatedFeature(
         "NodeInclusionPolicyInPodTopologySpread",
@@ -147,7 +148,8 @@ def _needed_gated_features(component: str, minor: int, config: KubeConfig) -> li
     def is_used(feature: GatedFeature) -> bool:
         if config.feature_gates.get(feature.gate):
             return True
-        return bool(re.search(feature.use, _config_as_searchable_text(config), re.MULTILINE))
+        text = _config_as_searchable_text(config)
+        return bool(feature.use and re.search(feature.use, text, re.MULTILINE))
 
     return [
         each

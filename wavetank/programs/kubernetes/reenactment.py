@@ -18,7 +18,7 @@ from wavetank.core.traces.disturbances import is_disturbance
 from wavetank.core.traces.replay import ReplayStep
 from wavetank.invariants.kube.oracle.convergence import SECONDS_PER_ROUND
 from wavetank.model.api.meta import key_of
-from wavetank.model.api.stateful_set import RollingUpdateStatefulSetStrategy
+from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.cluster.clock import PassTime, PassUntilDue
 from wavetank.model.cluster.cluster import ControlPlane, split_informer_name
 from wavetank.model.cluster.config import KubeConfig
@@ -30,6 +30,7 @@ from wavetank.model.cluster.process_actions import CatchUp, Receive, Reconcile
 from wavetank.model.cluster.programs import OfProgram
 from wavetank.model.cluster.real_components import FailByItself, IssueRequest
 from wavetank.model.cluster.servers import ServerReceives
+from wavetank.model.cluster.stateful_set_gate import has_max_unavailable
 from wavetank.model.controllers.cordon_taint import CORDON_TAINT_CONTROLLER
 from wavetank.model.interface import Action, Model
 from wavetank.model.kubelet.kubelet import kubelet_process_name
@@ -88,20 +89,15 @@ class ReplaySchedule:
         return ReplaySchedule(self.in_bursts, has_gate=self.has_gate)
 
 
-def with_max_unavailable(config: KubeConfig) -> KubeConfig:
-    """Spell out the maxUnavailable of Parallel StatefulSets, so that its gate is enabled."""
-
-    def explicit(obj: Any) -> Any:
-        if obj.kind != "StatefulSet" or obj.spec.pod_management_policy != "Parallel":
-            return obj
-        strategy = obj.spec.update_strategy
-        update = strategy.rolling_update or RollingUpdateStatefulSetStrategy()
-        if strategy.type != "RollingUpdate" or update.max_unavailable is not None:
-            return obj
-        strategy = evolve(strategy, rolling_update=evolve(update, max_unavailable=1))
-        return evolve(obj, spec=evolve(obj.spec, update_strategy=strategy))
-
-    return evolve(config, objects=tuple(map(explicit, config.objects)))
+def depends_on_gate(config: KubeConfig) -> bool:
+    """Return whether the gate changes the update of a StatefulSet that lacks ``maxUnavailable``."""
+    return any(
+        each.spec.pod_management_policy == "Parallel"
+        and each.spec.update_strategy.type == "RollingUpdate"
+        and not has_max_unavailable(each)
+        for each in config.objects
+        if isinstance(each, StatefulSet)
+    )
 
 
 def schedules_for(

@@ -12,6 +12,7 @@ from wavetank.model.api.kind_table import KINDS
 from wavetank.model.assembled.kube import DEFAULT_CONTROLLERS, KUBE, OPTIONAL_CONTROLLERS
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.edits import ObjectPatch
+from wavetank.model.cluster.stateful_set_gate import with_gate_if_used
 from wavetank.model.fault_impact import Target, limits_by_target
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.behaviour import Behaviour
@@ -189,7 +190,7 @@ class ClusterDraft:
         if fields["controllers"]:
             missing = self.required - self.omitted - set(fields["controllers"])
             fields["controllers"] = (*fields["controllers"], *sorted(missing))
-        return KubeConfig(**fields)
+        return with_gate_if_used(KubeConfig(**fields))
 
 
 def manifest_identity(data: Manifest) -> tuple[str, str, str]:

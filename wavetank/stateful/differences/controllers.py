@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator
 
-from wavetank.manifests.inventory.differences import describe_assumed_gate
 from wavetank.model.api.batch import CronJob
 from wavetank.model.api.custom_resources import CustomResourceDefinition
 from wavetank.model.api.kinds import kinds_from_crd
@@ -13,19 +12,11 @@ from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.api.selectors import matches
-from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.workloads import Deployment
 from wavetank.stateful.differences.history import RunHistory
 
 MAX_PODS_AT_ONCE = 130
 """The pods that a real controller creates or deletes in 5 s: a burst of 30, then 20 a second."""
-
-
-def rollouts_with_assumed_gate(history: RunHistory) -> Iterator[str]:
-    """Yield a warning for each StatefulSet whose rollout depended on an unstated feature gate."""
-    for old, new in history.updates(StatefulSet.kind):
-        if old.spec.template != new.spec.template:
-            yield from describe_assumed_gate(new, history.end.config, "rolled out")
 
 
 def recreations_beside_ended_pods(history: RunHistory) -> Iterator[str]:

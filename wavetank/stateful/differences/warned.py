@@ -33,18 +33,6 @@ SHORT_NAMES = Difference(
 
 WARNED = (
     Difference(
-        "statefulset-max-unavailable",
-        "Rolls out a StatefulSet whose `maxUnavailable` affects the rollout",
-        "Enables the feature gate `MaxUnavailableStatefulSet`, except in the complete cluster "
-        "of `serve` and operator hunts",
-        "Drops `maxUnavailable` by default, also in 1.36. To match your cluster, set the gate "
-        "with `KubeConfig.feature_gates` or `--feature-gates`. With the gate enabled, a "
-        "StatefulSet with `podManagementPolicy: Parallel` can keep a broken pod forever "
-        "(anomaly C11).",
-        "pkg/registry/apps/statefulset/strategy.go",
-        controllers.rollouts_with_assumed_gate,
-    ),
-    Difference(
         "silent-node",
         "Has a node that is silent for 40 to 60 s and stays Ready: it is partitioned, its "
         "kubelet is stopped, or it crashes or reboots",

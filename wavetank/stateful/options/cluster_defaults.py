@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from attrs import evolve
+from attrs import evolve, field, frozen
 
 from wavetank.core.variants.control_plane import with_control_plane
 from wavetank.core.variants.restrictions import cluster_config, with_cluster_config
@@ -14,6 +14,7 @@ from wavetank.manifests.inventory.further_parts import ALL_PARTS
 from wavetank.manifests.inventory.zone_nodes import with_zone_nodes
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.present_rules import with_present_rules
+from wavetank.model.frozen_map import FrozenMap
 from wavetank.search.assumptions.assumptions import AssumptionSpace
 from wavetank.stateful.options.named_parts import with_parts
 
@@ -21,11 +22,24 @@ if TYPE_CHECKING:
     from wavetank.stateful.base import MachineClass
 
 
+@frozen(eq=False)
 class ClusterDefaults:
     """The steps of a set-up that differ for the trace of an earlier release.
 
-    These are the steps of a new run. ``trace_defaults.py`` overrides them for a replay.
+    These are the steps of a new run. ``trace_defaults.py`` overrides them for a replay, which also
+    has the ``feature_gates`` of its trace.
     """
+
+    feature_gates: FrozenMap[str, bool] = field(default=FrozenMap(), kw_only=True)
+
+    def with_feature_gates(self, config: Any) -> Any:
+        """Return ``config`` with those of these gates that it does not state."""
+        cluster = cluster_config(config)
+        if cluster is None or not self.feature_gates:
+            return config
+        return with_cluster_config(
+            config, feature_gates=self.feature_gates.update(cluster.feature_gates)
+        )
 
     def with_rules(self, config: Any) -> Any:
         """Return ``config`` with the legacy switches of the run."""

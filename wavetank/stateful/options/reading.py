@@ -10,11 +10,13 @@ from attrs import evolve
 
 from wavetank.core.errors import BadInput
 from wavetank.core.files.input_warnings import listen_for_warnings
+from wavetank.core.variants.restrictions import cluster_config
 from wavetank.manifests.inventory.configuration import ManifestModel
 from wavetank.manifests.inventory.machine_cluster import load_machine_cluster
 from wavetank.manifests.repository import ReadOptions
 from wavetank.manifests.repository.renderer import with_current_cluster
 from wavetank.manifests.target_cluster import current_target_cluster
+from wavetank.model.api.stateful_set import MAX_UNAVAILABLE_GATE
 from wavetank.stateful.options.machine_options import MachineOptions
 from wavetank.stateful.options.paths import values_files, with_resolved_paths
 from wavetank.stateful.pass_warnings import warn_if_test_passes
@@ -49,6 +51,10 @@ def reading_as(options: MachineOptions) -> AbstractContextManager[None]:
     reading = options.read_options or ReadOptions()
     api_versions = cast("tuple[str, ...]", options.api_versions)  # one text is accepted too
     own = ReadOptions(kube_version=options.kube_version, api_versions=api_versions).target_cluster
+    cluster = cluster_config(options.config)
+    if cluster and (is_on := cluster.feature_gates.get(MAX_UNAVAILABLE_GATE)) is not None:
+        gates = f"{reading.feature_gates},{MAX_UNAVAILABLE_GATE}={is_on}"
+        reading = evolve(reading, feature_gates=gates)
     return evolve(
         reading,
         kube_version=own.kube_version or reading.kube_version,

@@ -16,7 +16,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from attrs import frozen
+from attrs import evolve, frozen
 
 from wavetank.core.traces.trace import TRACE_VERSION, Trace
 from wavetank.core.variants.control_plane import has_failover, with_control_plane
@@ -48,6 +48,13 @@ def defaults_of_trace(trace: Trace, given: object = None) -> ClusterDefaults:
     cluster = cluster_config(trace.config)
     if cluster is None:
         return PRESENT_DEFAULTS
+    defaults = _defaults_of_format(trace, cluster, given)
+    return (
+        evolve(defaults, feature_gates=cluster.feature_gates) if cluster.feature_gates else defaults
+    )
+
+
+def _defaults_of_format(trace: Trace, cluster: KubeConfig, given: object) -> ClusterDefaults:
     if not switches_of(with_present_rules(given or KubeConfig())) <= switches_of(cluster):
         return _earlier_defaults(trace, cluster)
     parts = parts_of(cluster)

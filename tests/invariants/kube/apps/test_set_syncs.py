@@ -181,5 +181,5 @@ def test_without_the_gate_a_parallel_set_must_replace_a_broken_pod():
     assert not is_stuck(C11, "C11", parallel=True, has_gate=False)
     assert not is_stuck("statefulset_converges", "", parallel=True, has_gate=False)
     module = "wavetank.model.controllers.stateful_set.controller"
-    with apply_edits([SourceEdit(module, "_has_max_unavailable_gate", ", has_field)", ", True)")]):
+    with apply_edits([SourceEdit(module, "_has_max_unavailable_gate", ", False)", ", True)")]):
         assert is_stuck("statefulset_converges", "", parallel=True, has_gate=False)

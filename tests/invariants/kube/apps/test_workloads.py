@@ -187,7 +187,7 @@ def test_stateful_pods_are_replaced_one_by_one(monkeypatch: pytest.MonkeyPatch) 
     monkeypatch.setattr(sets, "_has_max_unavailable_gate", lambda sync: True)
     evidence = violations_for(monitor, stateful_set_rollout(*all_up).observed)
     assert "the higher ordinal 2 is unavailable" in evidence[0]
-    monkeypatch.setattr(f"{monitor.__module__}.counts_unavailable_pods", lambda view, db: True)
+    monkeypatch.setattr(f"{monitor.__module__}.counts_unavailable_pods", lambda view: True)
     assert (
         "pods already unavailable: 1"
         in violations_for(monitor, stateful_set_rollout(*all_up).observed)[0]
