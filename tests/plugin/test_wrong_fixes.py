@@ -108,10 +108,7 @@ def test_only_the_assumptions_of_the_test_are_tried(replay_with):
     assert replay_with(WITH_HOOK, machine).returncode == 0
 
 
-def test_a_trace_of_an_earlier_release_only_warns(replay_with, tmp_path):
+def test_a_trace_of_an_earlier_format_is_judged_alike(replay_with):
     done = replay_with(WITH_HOOK, version=11)
-    assert done.returncode == 0
-    assert done.stdout.startswith("warning: the saved steps hold, but")
-    result = run_pytest_in_fork(tmp_path, "traces")
-    result.assert_outcomes(passed=1)
-    result.stdout.fnmatch_lines(["*TraceDrift: *start-up 30 s*"])
+    assert done.returncode == 1
+    assert "with start-up 30 s" in done.stdout.splitlines()[-1]

@@ -46,7 +46,7 @@ from wavetank.plugin.project import find_test, import_project_tests
 from wavetank.plugin.real import format_real_confirmation
 from wavetank.plugin.settings import is_brief
 from wavetank.plugin.trace_origins import expects_failure
-from wavetank.report.drift import CORRECTED_TRACE_ADVICE, describe_drift
+from wavetank.report.drift import CORRECTED_TRACE_ADVICE, UNDECIDED_TRACE_ADVICE, describe_drift
 from wavetank.report.explanation.failures import explain_trace
 from wavetank.report.hunt_summary import format_hunt_coverage, format_hunt_summary
 from wavetank.report.terminal import (
@@ -196,8 +196,8 @@ class TraceItem(_Item):
                 raise report.with_traceback(getattr(outcome.error, "__traceback__", None)) from None
         elif outcome.outcome != "same":
             raise UnexpectedResult(_format_stale_trace(self.path, trace, outcome))
-        if outcome.warning or outcome.is_partial:
-            self.warn(TraceDrift(f"{self.path.name}: {outcome.warning or outcome.why}"))
+        if outcome.is_partial:
+            self.warn(TraceDrift(f"{self.path.name}: {outcome.why}"))
         if _needs_drift_warning(trace, outcome):
             self.warn(
                 TraceDrift("\n".join((f"{self.path.name}:", *describe_drift(trace, outcome))))
@@ -230,6 +230,8 @@ def _assert_counterexample_fixed(
             f"{path.name} cannot be replayed: step {outcome.step}: {why}\n"
             f"{STALE_TRACE_ADVICE if trace.machine else advice}"
         )
+    if outcome.outcome == "undecided":
+        raise UnexpectedResult(f"{path.name} is undecided: {outcome.why}\n{UNDECIDED_TRACE_ADVICE}")
     if outcome.variant is not None:
         raise UnexpectedResult("\n".join([outcome.why, *_format_trace(trace, config)]))
     if outcome.outcome == "other":  # the saved report would blame the wrong invariant

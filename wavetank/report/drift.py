@@ -12,6 +12,11 @@ CORRECTED_TRACE_ADVICE = (
     "Other steps may still violate it: run the test or the hunt again, and delete this trace."
 )
 
+UNDECIDED_TRACE_ADVICE = (
+    "This does not show that the failure is fixed: run the test or the hunt again, "
+    "and delete the trace."
+)
+
 
 def describe_drift(trace: Trace, result: ReplayResult) -> Iterator[str]:
     """Yield a line each for changed states, skipped steps and added steps, if there are any."""

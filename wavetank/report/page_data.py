@@ -167,6 +167,7 @@ def describe_current_verdict(trace: Trace, outcome: ReplayResult | None) -> str:
         "other": "another invariant is violated now",
         "not_enabled": "cannot be replayed now",
         "corrected": "a correction of the model has removed the violation",
+        "undecided": "undecided now",
         "unchecked": "only the test can check it again",
     }
     return f"was violated when the trace was saved; {now[outcome.outcome]}"

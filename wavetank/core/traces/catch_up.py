@@ -31,7 +31,7 @@ def traces_with_added_work(trace: Trace) -> Iterator[Trace]:
     A race does not survive much added work, so the later ones add only one event or request.
     """
     trace = evolve(trace, digests=(), machine=None)
-    yield _with_pending_work(trace)
+    yield with_pending_work(trace)
     actions = trace.actions
     single = [
         n for n, each in enumerate(actions) if isinstance(each, Receive | ServerReceives | Send)
@@ -40,7 +40,7 @@ def traces_with_added_work(trace: Trace) -> Iterator[Trace]:
         yield evolve(trace, actions=(*actions[: position + 1], *actions[position:]))
 
 
-def _with_pending_work(trace: Trace) -> Trace:
+def with_pending_work(trace: Trace) -> Trace:
     """Return the trace with its possible steps, and those of the fair schedule in between.
 
     Components work until a saved step is possible, before time passes, and after the last step.

@@ -61,6 +61,7 @@ from wavetank.core.traces.machines import (
     renamed_machines,
 )
 from wavetank.core.traces.record import build_trace
+from wavetank.core.traces.targets import Candidate, TargetSearch, search_targets
 from wavetank.core.traces.trace import Section, Trace
 from wavetank.core.traces.trace_file import needed_extensions, needs_users_code
 from wavetank.core.variants.restrictions import cluster_config, is_controller_cluster
@@ -78,8 +79,9 @@ class ReplayResult:
 
     - ``outcome``: ``same`` (the trace's invariant is violated), ``other`` (another one is),
       ``holds``, ``not_enabled`` (no violation, but a needed step is impossible), ``corrected`` (a
-      correction of the model has removed the violation), or ``unchecked`` (the steps of a plain
-      test were replayed).
+      correction of the model has removed the violation), ``undecided`` (the saved steps hold, but
+      there are too many other targets to try), or ``unchecked`` (the steps of a plain test were
+      replayed).
     - ``step``: the step at which that was seen, counted from 1.
     - ``why``: a description of the outcome.
     - ``findings``: the violations.
@@ -89,8 +91,7 @@ class ReplayResult:
     - ``skipped``: the numbers of the saved steps that were not possible.
     - ``is_extended``: whether the violation needed fault-free steps that the trace lacks.
     - ``error``: what the machine has raised.
-    - ``variant``: the run that fails if the saved steps hold, but not under other assumptions.
-    - ``warning``: a description of that run, for a trace whose release did not try those.
+    - ``variant``: the run that fails if the saved steps hold: it has other assumptions or targets.
     """
 
     outcome: str
@@ -104,7 +105,6 @@ class ReplayResult:
     is_extended: bool = False
     error: BaseException | None = attrs.field(default=None, eq=False)
     variant: Trace | None = None
-    warning: str = ""
 
     def explained(self, trace: Trace) -> Trace:
         """Return the replayed trace with the explanation that applies to this result, if any."""
@@ -159,6 +159,9 @@ def replay(trace: Trace) -> ReplayResult:
     If that invariant holds, the trace is replayed with all invariants. The recovery then lasts
     until all of them are satisfied, and by then the trace's own may be unsatisfied again.
 
+    If the saved steps hold after a change of yours, their disturbances are also aimed at the other
+    nodes, pods, zones, hosts and members.
+
     A trace of a Hypothesis machine is replayed on that class, with its present manifests, if the
     class is loaded. Raises ``BadInput`` if the class is needed and is not loaded.
     """
@@ -172,7 +175,45 @@ def replay(trace: Trace) -> ReplayResult:
         if (machine := machine_of(trace)) is not None:
             result: ReplayResult = machine.replay_trace(trace)
             return _with_drift(trace, result) if trace.earlier_release else result
-        return _replay_on_model(trace)
+        return _with_other_targets(trace, _replay_on_model(trace))
+
+
+def _with_other_targets(trace: Trace, saved: ReplayResult) -> ReplayResult:
+    """Return the verdict of a hunt's or a check's trace, given that of its ``saved`` steps."""
+    if saved.outcome not in ("holds", "not_enabled") or not _may_have_moved_failure(trace):
+        return saved
+    from wavetank.core.traces.hunt_targets import with_next_target, with_work_for_targets
+
+    invariants = _invariants_to_check(trace, model_named(trace.model), only=True)
+
+    def failure_of(candidate: Candidate[Trace]) -> Run[Any] | None:
+        run = run_enabled_steps(with_work_for_targets(candidate.steps), trace.config, invariants)
+        return run if any(e.invariant.name == trace.invariant for e in run.findings) else None
+
+    search = search_targets([Candidate(trace)], with_next_target, failure_of)
+    if search.found is None:
+        return after_passing_search(saved, search)
+    candidate, run = search.found
+    variant = attrs.evolve(build_trace(run, None, trace.driver, None), manifests=trace.manifests)
+    why = candidate.describe_failure(trace.invariant)
+    return ReplayResult("same", len(run.actions), why, run.findings, variant=variant)
+
+
+def _may_have_moved_failure(trace: Trace) -> bool:
+    """Return whether a search chose the targets, and the code or the manifests have changed."""
+    if trace.verdict == "held" or trace.defect or trace.machine or trace.has_recorded_requests:
+        return False
+    return bool(trace.manifests and trace.is_edited) or not is_users_code_unchanged(trace)
+
+
+def after_passing_search(saved: ReplayResult, search: TargetSearch[Any, Any]) -> ReplayResult:
+    """Return the result of the ``saved`` steps, after a search in which no other target failed."""
+    tried = search.describe_passes()
+    if search.is_cut_short:
+        return attrs.evolve(saved, outcome="undecided", why=f"the saved steps hold, but {tried}")
+    if saved.outcome != "holds" or not tried:
+        return saved
+    return attrs.evolve(saved, why=f"{saved.why}; {tried}")
 
 
 def _with_drift(trace: Trace, result: ReplayResult) -> ReplayResult:

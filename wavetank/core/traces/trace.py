@@ -233,6 +233,11 @@ class Trace:
         """Whether it records the requests of real controllers or of the real scheduler."""
         return bool(getattr(self.config, "real_components", ()))
 
+    @property
+    def has_recorded_requests(self) -> bool:
+        """Whether it has the requests of a real program, which would differ in other states."""
+        return self.has_real_components or self.model.startswith("served")
+
 
 def _printable_lines(text: str) -> list[str]:
     if text.isprintable():

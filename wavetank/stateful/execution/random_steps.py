@@ -33,14 +33,14 @@ def take_drawn_action(
         row = rows[(start + offset) % len(rows)]
         actions: Sequence[Action] = execution.step_cache.enabled(row, execution.run.state)
         if actions and row.action in (Cordon, Drain) and execution.definitions.has_request_claim:
-            last = _last_schedulable_node(control_plane_of(execution.run.state))
+            last = last_schedulable_node(control_plane_of(execution.run.state))
             actions = [each for each in actions if each != row.action(last)]
         if actions:
             execution.advance(actions[data.draw(st.integers(0, len(actions) - 1))])
             return
 
 
-def _last_schedulable_node(plane: ControlPlane) -> str:
+def last_schedulable_node(plane: ControlPlane) -> str:
     """Return the one node that cordons have left for pods without tolerations, or "".
 
     No application serves requests after that node is drained too, so trying it shows nothing.

@@ -6,6 +6,7 @@ that merely postpones the violation, or that relies on a quick start, would pass
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
@@ -34,18 +35,12 @@ def replay_in_each_corner(
     cls: MachineClass, script: MachineScript
 ) -> tuple[MachineFailure | None, str]:
     """Return the first failure and what its run assumes, or None and what was covered."""
-    template = new_machine_from(cls, script)._wavetank
-    template.clean_up()
-    space = template.setup.assumptions
-    if space is None or not has_claims_to_vary(
-        template.definitions, template.test.options, template.setup
-    ):
+    if (space := _space_to_vary(cls, script)) is None:
         return None, ""
-    saved = script.start if isinstance(script.start, Assumptions) else LUCKIEST
-    corners = _corners(space, saved)
+    corners = _corners(space, script, further_corners(space))
     played = 0
     for corner in corners[: 2 * MAX_CORNERS]:
-        varied = evolve(script, start=corner, fair_time=True, ends=True)
+        varied = _in_corner(script, corner)
         with suppress(NotConverged, InvalidScript):
             machine = new_machine_from(cls, varied)
             failure, _ = run_script_on_new_machine(machine, varied, plays_out=True)
@@ -55,8 +50,32 @@ def replay_in_each_corner(
     return None, f"played out under {played} of {len(corners)} sets of assumptions"
 
 
-def _corners(space: AssumptionSpace, saved: Assumptions) -> list[Assumptions]:
+def in_main_corners(cls: MachineClass, script: MachineScript) -> list[tuple[MachineScript, str]]:
+    """Return the script under its own and the test's main assumptions, each with their words."""
+    if (space := _space_to_vary(cls, script)) is None:
+        return [(script, "")]
+    varied = [
+        (_in_corner(script, each), _describe(space, each)) for each in _corners(space, script)
+    ]
+    return varied if script.fair_time else [(script, ""), *varied]  # fair time can hide a race
+
+
+def _space_to_vary(cls: MachineClass, script: MachineScript) -> AssumptionSpace | None:
+    template = new_machine_from(cls, script)._wavetank
+    template.clean_up()
+    has_claims = has_claims_to_vary(template.definitions, template.test.options, template.setup)
+    return template.setup.assumptions if has_claims else None
+
+
+def _in_corner(script: MachineScript, corner: Assumptions) -> MachineScript:
+    return evolve(script, start=corner, fair_time=True, ends=True)
+
+
+def _corners(
+    space: AssumptionSpace, script: MachineScript, further: Iterable[Assumptions] = ()
+) -> list[Assumptions]:
     """Return the corners, each with the saved placement and leaders unless it has its own."""
+    saved = script.start if isinstance(script.start, Assumptions) else LUCKIEST
     own = [saved] if DURATIONS in space.vary else []
     corners = (
         evolve(
@@ -65,7 +84,7 @@ def _corners(space: AssumptionSpace, saved: Assumptions) -> list[Assumptions]:
             leaders=each.leaders or saved.leaders,
             slice=saved.slice,
         )
-        for each in (*own, LUCKIEST, *space.alternatives(), *further_corners(space))
+        for each in (*own, LUCKIEST, *space.alternatives(), *further)
     )
     return list(dict.fromkeys(corners))
 
