@@ -112,3 +112,23 @@ def test_a_trace_of_an_earlier_format_is_judged_alike(replay_with):
     done = replay_with(WITH_HOOK, version=11)
     assert done.returncode == 1
     assert "with start-up 30 s" in done.stdout.splitlines()[-1]
+
+
+def test_a_change_that_only_moves_the_pod_fails(replay_with, tmp_path):
+    done = replay_with(MANIFEST + "      nodeSelector: {kubernetes.io/hostname: n2}\n")
+    assert done.returncode == 1
+    assert "n2 (instead of n1)" in done.stdout.splitlines()[-1]
+    result = run_pytest_in_fork(tmp_path, "traces")
+    result.assert_outcomes(failed=1)
+    result.stdout.fnmatch_lines(["the saved steps hold, but *n2 (instead of n1)*"])
+
+
+def test_a_search_that_is_cut_short_does_not_pass(replay_with, tmp_path, monkeypatch):
+    monkeypatch.setattr("wavetank.core.traces.targets.MAX_RUNS", 1)
+    done = replay_with(TWO_REPLICAS + BUDGET)
+    assert done.returncode == 3
+    assert "no longer fails" not in done.stdout
+    assert "undecided" in done.stdout.splitlines()[-1]
+    result = run_pytest_in_fork(tmp_path, "traces")
+    result.assert_outcomes(failed=1)
+    result.stdout.fnmatch_lines(["drain.json is undecided: *limit of 1 run*"])
