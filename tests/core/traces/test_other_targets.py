@@ -241,3 +241,22 @@ def test_the_trace_of_a_hunt_is_varied_after_an_edit(wavetank, tmp_path, vital, 
     assert done.returncode == code
     expected = "n3 (instead of n1)" if code else "also on all other targets"
     assert expected in done.stdout.splitlines()[-1]
+
+
+def test_equal_idle_nodes_do_not_exhaust_the_search(app, whole_search, monkeypatch):
+    def machine(replicas):
+        nodes = (node(f"n{number}") for number in range(1, 13))
+
+        class Shop(app(deployment(replicas=replicas, spread=True), *nodes)):
+            faults = {"crash_node": 1}
+            vary = ()
+
+            @invariant()
+            def a_pod_serves(self):
+                assert self.state.serving_pods("web")
+
+        return Shop
+
+    trace = counterexample(machine(1))
+    monkeypatch.setattr("wavetank.core.traces.targets.MAX_RUNS", 5)
+    assert machine(2).replay_trace(trace).outcome == "holds"

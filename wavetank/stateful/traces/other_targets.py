@@ -30,10 +30,14 @@ from wavetank.core.traces.targets import (
 from wavetank.core.traces.trace import Trace
 from wavetank.core.variants.convergence import NotConverged
 from wavetank.invariants.deadlines.repairs import control_plane_of
-from wavetank.model.api.meta import ApiObject
+from wavetank.model.api.meta import ApiObject, controller_of, key_of
+from wavetank.model.api.node import Node
+from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.users import Cordon, Drain
 from wavetank.model.interface import Action
+from wavetank.search.reduction.slicing import MAX_UNSLICED_NODES
 from wavetank.search.timelines.disturbances import disturbance_rules, possible_disturbances
+from wavetank.search.timelines.symmetry import without_symmetric_targets
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.execution.random_steps import last_schedulable_node
 from wavetank.stateful.execution.script_replay import new_machine_from, run_script_on_new_machine
@@ -46,6 +50,7 @@ from wavetank.stateful.execution.scripts import (
 from wavetank.stateful.hypothesis_api.draws import Draw, DrawnValues, describe_argument
 from wavetank.stateful.hypothesis_api.strategy_values import example_records
 from wavetank.stateful.options.definitions import MachineKind, definitions_of
+from wavetank.stateful.phases.claim_state import ClaimState
 from wavetank.stateful.traces.other_corners import in_main_corners
 
 if TYPE_CHECKING:
@@ -206,7 +211,23 @@ def _allowed_actions(execution: Execution[Any], kind: type[Action]) -> list[Acti
     if kind in (Cordon, Drain) and execution.definitions.has_request_claim:
         last = last_schedulable_node(control_plane_of(state))
         actions = [each for each in actions if each not in (Cordon(last), Drain(last))]
-    return actions if setup.select is None else setup.select(actions)
+    if setup.select is not None:
+        actions = setup.select(actions)
+    return _with_busy_nodes_first(execution, actions)
+
+
+def _with_busy_nodes_first(execution: Execution[Any], actions: list[Action]) -> list[Action]:
+    """Put the nodes that run only daemons last. Of many symmetric ones, keep only the first."""
+    plane = control_plane_of(execution.run_before_clean_up.state)
+    nodes = set(map(key_of, plane.objects(Node)))
+    pods = (e for e in plane.objects(Pod) if getattr(controller_of(e), "kind", "") != "DaemonSet")
+    idle_nodes = nodes - {pod.spec.node_name for pod in pods}
+    idle = [each for each in actions if getattr(each, "node", None) in idle_nodes]
+    busy = [each for each in actions if each not in idle]
+    is_large = len(nodes) > MAX_UNSLICED_NODES
+    if is_large and execution.test.state_of(ClaimState, execution.machine).is_symmetric:
+        idle = without_symmetric_targets(control_plane_of(execution.setup.start.state), idle)
+    return [*busy, *idle]
 
 
 def _name_of(record: object) -> str:
