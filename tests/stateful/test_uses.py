@@ -24,11 +24,11 @@ from wavetank.stateful import (
     procedure,
     writes_succeed,
 )
+from wavetank.stateful.execution.claim_state import ClaimState
 from wavetank.stateful.execution.script_replay import new_machine_of_class
 from wavetank.stateful.hypothesis_api.contexts import run_in_hypothesis_test
 from wavetank.stateful.pass_warnings import restart_causes
 from wavetank.stateful.passes.statistics import pop_totals
-from wavetank.stateful.phases.claim_state import ClaimState
 from wavetank.stateful.phases.context import MachineTest
 from wavetank.stateful.phases.current_test import running
 from wavetank.stateful.phases.remote_timelines import RemoteTest

@@ -11,8 +11,8 @@ from wavetank.model.cluster.failures import CrashNode
 from wavetank.search.timelines.symmetry import without_symmetric_targets
 from wavetank.search.timelines.visits import VisitPlayer
 from wavetank.stateful import requests_succeed, within_seconds
+from wavetank.stateful.execution.claim_state import ClaimState
 from wavetank.stateful.options.setup import load_machine_setup
-from wavetank.stateful.phases.claim_state import ClaimState
 
 pytestmark = [pytest.mark.usefixtures("whole_search"), pytest.mark.slow]
 
