@@ -15,6 +15,7 @@ from wavetank.engine.placement import _decide_placement_of_objects
 from wavetank.invariants.feasibility import z3_checks
 from wavetank.invariants.feasibility.deciders import exact
 from wavetank.stateful import FullMachine, KubeMachine
+from wavetank.stateful.claims.own_invariants import original_error
 from wavetank.stateful.options.placement_questions import Z3Check, describe_questions
 from wavetank.stateful.passes.plain_summary import describe_plain_run
 from wavetank.stateful.passes.statistics import count_user_code
@@ -88,8 +89,9 @@ def test_a_disagreement_is_an_error_and_no_counterexample(
 ):
     replace_z3(asker == PENDING)
     options = {"max_disturbances": max_disturbances, "faults": {"crash_process": 1}}
-    with pytest.raises(Z3Disagreement, match="bug in wavetank") as caught:
+    with pytest.raises((Z3Disagreement, InvariantRaised), match="bug in wavetank") as caught:
         run_test(machine(asker, confirm_with_z3=True, **options))
+    assert isinstance(original_error(caught.value), Z3Disagreement)
     assert not hasattr(caught.value, "wavetank_trace")
 
 
