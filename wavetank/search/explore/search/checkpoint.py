@@ -25,6 +25,8 @@ from typing import IO, Any
 from wavetank.core.errors import BadInput
 from wavetank.core.platforms import require_posix
 from wavetank.core.traces.former_names import present_name
+from wavetank.model.api.stateful_set import MAX_UNAVAILABLE_GATE
+from wavetank.model.cluster.legacy_switches import REMOVED_GATE_FLAG
 from wavetank.search.explore.search.parent_log import RECORD_STRUCT, Frontier, ParentLog
 from wavetank.version import __version__
 
@@ -33,11 +35,12 @@ CHECKPOINT_FILE = "checkpoint"
 CHECKPOINT_VERSION = 3
 """The file format.
 
-Format 2 has the former names of invariants. Format 1, of wavetank 0.1.0, also recorded neither
-itself nor the release.
+Format 2 has the former names of invariants, and leaves the gate MaxUnavailableStatefulSet implied.
+Format 1, of wavetank 0.1.0, also recorded neither itself nor the release.
 """
 
 FIRST_VERSION_WITH_PRESENT_NAMES = 3
+FIRST_VERSION_WITH_STATED_GATE = 3
 
 
 class Checkpoint:
@@ -109,6 +112,8 @@ class Checkpoint:
                 name if name in self.about["invariants"] else present_name(name)
                 for name in header["about"]["invariants"]
             ]
+        if header.get("version", 1) < FIRST_VERSION_WITH_STATED_GATE:
+            _state_implied_gate(_cluster_of(header["about"]), _cluster_of(self.about))
         self.inherited, self.inherited_from = header.get("inherited", (0, ""))
         release = header.get("wavetank", "0.1.0")
         differing = _differing_keys(header["about"], self.about)
@@ -201,6 +206,28 @@ def saved_configuration(folder: Path) -> Any:
             header = json.loads(file.readline())
         return header["about"]["bounds"][1]
     return None
+
+
+def _cluster_of(about: dict[str, Any]) -> dict[str, Any]:
+    """Return the cluster's configuration in a description of a search; empty if it has none."""
+    match about:
+        case {"bounds": [_, {"kube": dict(cluster)} | dict(cluster), _]}:
+            return cluster
+    return {}
+
+
+def _state_implied_gate(saved: dict[str, Any], wanted: dict[str, Any]) -> None:
+    """Update a saved configuration as the reader of traces updates that of ``--after``.
+
+    No verdict rests on this, because the search of an earlier release is always repeated.
+    """
+    match saved:
+        case {"flags": dict(flags)} if REMOVED_GATE_FLAG in flags:
+            del flags[REMOVED_GATE_FLAG]
+            saved.get("feature_gates", {}).pop(MAX_UNAVAILABLE_GATE, None)
+    match wanted:
+        case {"feature_gates": dict(gates)} if gates.get(MAX_UNAVAILABLE_GATE):
+            saved.setdefault("feature_gates", {}).setdefault(MAX_UNAVAILABLE_GATE, True)
 
 
 def _differing_keys(saved: dict[str, Any], wanted: dict[str, Any]) -> list[str]:
