@@ -70,7 +70,8 @@ def safe_to_save(trace: Trace) -> Trace:
     """Like :func:`without_secret_copies`, but raises ``TraceNeedsSecret`` if one would remain."""
     hidden, fields = _redact(trace)
     places = [f"the field {name!r}" for name in fields]
-    for call in trace.machine.calls if trace.machine else ():
+    calls = trace.machine.calls if trace.machine else ()
+    for call in calls:
         arguments = call.arguments or ""
         if hide_in_message(arguments) != arguments:
             places.append(f"an argument of the rule {call.rule}")

@@ -34,7 +34,7 @@ from wavetank.search.explore.search import (
     SearchResult,
     run_search,
 )
-from wavetank.search.explore.search.checkpoint import Checkpoint, saved_configuration
+from wavetank.search.explore.search.checkpoint import Checkpoint, saved_cluster
 from wavetank.search.explore.space import ReductionFailed, SearchProblem, StateSpace, ViolationFound
 from wavetank.search.explore.symmetry import SymmetryPermutations, find_interchangeable_groups
 from wavetank.search.explore.unoptimized_space import UnoptimizedStateSpace, initial_search_state
@@ -188,10 +188,9 @@ def explore(
 
 def _with_rules_of_checkpoint(problem: SearchProblem, folder: Path) -> SearchProblem:
     """Turn off the legacy switches that were off when a saved search began."""
-    saved = saved_configuration(folder)
-    if not isinstance(saved, dict):
+    cluster = saved_cluster(folder)
+    if not cluster:
         return problem
-    cluster = saved.get("kube", saved)
     kept = {
         name
         for name in switches_of(problem.config)

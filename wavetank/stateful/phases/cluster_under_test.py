@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from attrs import evolve
 
@@ -18,9 +18,6 @@ from wavetank.stateful.options.machine_setup import MachineSetup
 from wavetank.stateful.options.other_configs import for_own_clients
 from wavetank.stateful.options.setup import start_run
 from wavetank.stateful.uses import Use, Uses
-
-if TYPE_CHECKING:
-    pass
 
 
 class ClusterUnderTest:

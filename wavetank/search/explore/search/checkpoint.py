@@ -196,16 +196,16 @@ class Checkpoint:
         temporary.replace(self.folder / CHECKPOINT_FILE)
 
 
-def saved_configuration(folder: Path) -> Any:
-    """Return the configuration of the search in a folder as JSON data, or None.
+def saved_cluster(folder: Path) -> dict[str, Any]:
+    """Return the cluster's configuration in a folder's search as JSON data; empty if it has none.
 
     :class:`Checkpoint` reports what is wrong with a file that cannot be read.
     """
     with suppress(OSError, ValueError, LookupError, TypeError):
         with (folder / CHECKPOINT_FILE).open("rb") as file:
             header = json.loads(file.readline())
-        return header["about"]["bounds"][1]
-    return None
+        return _cluster_of(header["about"])
+    return {}
 
 
 def _cluster_of(about: dict[str, Any]) -> dict[str, Any]:
