@@ -63,7 +63,7 @@ def read_state_for(execution: Execution[Any], caller: FrameType) -> Any:
         rule_run.note_read(caller)
     state = execution.uses.view(read())
     guard = execution.setup.guard
-    # wavetank's own claims tell the guard what they depend on.
+    # wavetank's own claims report their dependencies to the guard.
     if guard is None or caller.f_globals.get("__name__", "").startswith("wavetank."):
         return state
     return guard.view(state)

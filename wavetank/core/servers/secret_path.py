@@ -13,7 +13,7 @@ SECRET_PATH_MARK = "private-wavetank-"
 
 
 def new_secret_path() -> str:
-    """Return a path of one segment that nobody can guess. It never depends on a seed."""
+    """Return a cryptographically random path of one segment. It never depends on a seed."""
     return f"/{SECRET_PATH_MARK}{secrets.token_hex(16)}"
 
 

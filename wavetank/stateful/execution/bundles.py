@@ -78,7 +78,7 @@ class Bundles:
 
     @contextmanager
     def unchanged_if_not_enabled(self) -> Iterator[None]:
-        """Put back what the block has consumed, if a later argument turns out to be missing."""
+        """Restore what the block has consumed, if a later argument turns out to be missing."""
         before = {name: list(each) for name, each in self._machine.bundles.items()}
         try:
             yield

@@ -1,7 +1,7 @@
 """Runs a strategy apart from Hypothesis's test case, and records the choices that it makes.
 
 Hypothesis builds every value from choices: integers, booleans, floats, strings and bytes. The same
-choices make a strategy build the value anew, or return the same object if it would share that.
+choices make a strategy build the value again, or return the same object if it would share that.
 
 Strategies draw from a ``ConjectureData``. Hypothesis does not export that class, so the classes
 here are mixed into the class of the running test's data.

@@ -1,4 +1,4 @@
-"""Tells a new instance of a machine to which test it belongs. Its ``__init__`` gets no argument."""
+"""Finds the test that a new instance of a machine belongs to. ``__init__`` gets no argument."""
 
 from __future__ import annotations
 
