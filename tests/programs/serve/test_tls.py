@@ -125,6 +125,15 @@ def test_existing_credentials_are_not_overwritten(secure, tmp_path):
     assert (tmp_path / "ca.crt").read_text() == "mine" and not (tmp_path / "token").exists()
 
 
+def test_an_edited_file_of_the_service_account_stays(secure, tmp_path):
+    with secure.in_cluster(folder=tmp_path / "account"):
+        (tmp_path / "account" / "namespace").write_text("mine")
+        (tmp_path / "account" / "ca.crt").unlink()
+    assert {e.name: e.read_text() for e in (tmp_path / "account").iterdir()} == {
+        "namespace": "mine"
+    }
+
+
 @pytest.mark.slow
 def test_a_command_runs_as_a_service_account(manifests, capfd):
     script = f"""

@@ -7,7 +7,7 @@ import os
 import ssl
 from base64 import b64encode
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
@@ -73,7 +73,7 @@ def parse_service_account(text: str) -> tuple[str, str]:
 def service_account_files(
     folder: Path, *, authority: str, token: str, namespace: str
 ) -> Iterator[None]:
-    """Provide the files that a pod finds in its token volume, and remove them afterwards.
+    """Provide the files that a pod finds in its token volume, and remove the unedited ones later.
 
     Raises ``BadInput`` if one of them exists: it may be the credential of a real pod.
     """
@@ -82,10 +82,17 @@ def service_account_files(
             folder.mkdir(parents=True, exist_ok=True)
             for name, text in (("token", token), ("ca.crt", authority), ("namespace", namespace)):
                 _write_private_file(folder / name, text)
-                created.callback((folder / name).unlink, missing_ok=True)
+                created.callback(_delete_unless_edited, folder / name, text)
         except OSError as error:
             raise BadInput(
                 f"--service-account-dir: cannot create {error.filename}: {error.strerror}; "
                 "choose a writable directory without a token"
             ) from None
         yield
+
+
+def _delete_unless_edited(path: Path, text: str) -> None:
+    """Clients read the whole file, so it cannot have the checksum of ``own_files``."""
+    with suppress(FileNotFoundError):
+        if path.read_text(encoding="utf-8", errors="replace") == text:
+            path.unlink()
