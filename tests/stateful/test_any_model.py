@@ -12,7 +12,8 @@ from wavetank.model.raft.group.rules import Deliver, Sync, TimeOut
 from wavetank.search.walks.corpus import corpus_key, encode_actions, write_corpus
 from wavetank.stateful import ModelMachine
 from wavetank.stateful.any_model import machine_for, run_machine
-from wavetank.stateful.passes.statistics import NothingTested, pop_totals
+from wavetank.stateful.pass_warnings import NothingTested
+from wavetank.stateful.passes.statistics import pop_totals
 
 
 def machine(name: str):

@@ -1,6 +1,7 @@
-"""Warnings for a test whose claims held, but which covered less than it appears to.
+"""What becomes of a test whose claims held, but which covered less than it appears to.
 
-Causes are collected while the test runs, also in workers, and are shown only if it passes.
+Causes are collected while the test runs, also in workers, and count only if it finds no violation.
+An ``Undecided`` cause then fails the test. Any other cause is a warning.
 """
 
 from __future__ import annotations
@@ -12,6 +13,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypeAlias
 from weakref import WeakKeyDictionary
 
+from wavetank.core.errors import BadInput
 from wavetank.core.errors import WeakPassWarning as WeakPassWarning
 from wavetank.core.modules.imported_files import file_of_module
 from wavetank.invariants.validation import describe_misleading_truth
@@ -33,12 +35,28 @@ class NamedCause(str):
     name: str
 
 
+class Undecided(str):
+    """A cause that keeps a test from passing. It says what was not checked, and how to fix that.
+
+    It can stand wherever a cause does, also in ``Gaps``.
+    """
+
+
+class NothingTested(BadInput, AssertionError):
+    """The failure of an undecided test: its runs could not have found some violation."""
+
+
 _causes: WeakKeyDictionary[type[Any], set[str]] = WeakKeyDictionary()
 
 
 def warn_if_test_passes(machine: ModelMachine[Any] | MachineClass, cause: str) -> None:
     """Give the test of a machine, or of its class, one warning with this cause if it passes."""
     causes_of(machine if isinstance(machine, type) else type(machine)).add(cause)
+
+
+def leave_undecided(machine: ModelMachine[Any] | MachineClass, cause: str) -> None:
+    """Fail the test of a machine, or of its class, with this cause if it finds no violation."""
+    warn_if_test_passes(machine, Undecided(cause))
 
 
 def causes_of(machine: MachineClass) -> set[str]:
@@ -85,17 +103,21 @@ def holds(machine: ModelMachine[Any], condition: Callable[..., object], *argumen
 
 
 def show_pass_warnings(machine: MachineClass) -> None:
-    """Warn of each cause, at the user's class or plain test, and forget it."""
+    """Raise ``NothingTested`` for the ``Undecided`` causes, or else warn of each. Forget them."""
+    __tracebackhide__ = True
     causes = sorted(causes_of(machine))
     causes_of(machine).clear()
+    if undecided := [each for each in causes if isinstance(each, Undecided)]:
+        name, file, line = _test_of(machine)
+        title = f"{name} is undecided ({Path(file).name}:{line}):"
+        raise NothingTested("\n  ".join((title, *undecided)))
     for cause in causes:
         warn_at_test(machine, cause)
 
 
 def warn_at_test(machine: MachineClass, cause: str) -> None:
     """Warn at once, at the user's class or plain test."""
-    name, function = getattr(machine, PLAIN_TEST_ATTRIBUTE, (machine.__name__, None))
-    file, line = _place_of(machine, function)
+    name, file, line = _test_of(machine)
     message = f"{name}: {cause}"
     if isinstance(cause, NamedCause):
         message = _with_name(message, cause.name)
@@ -114,8 +136,10 @@ def _with_name(message: str, name: str) -> str:
     return f"{message} [{name}]"
 
 
-def _place_of(machine: MachineClass, function: Any) -> tuple[str, int]:
+def _test_of(machine: MachineClass) -> tuple[str, str, int]:
+    """Return the name, the file and the line of the user's class or plain test."""
+    name, function = getattr(machine, PLAIN_TEST_ATTRIBUTE, (machine.__name__, None))
     if code := getattr(function and unwrap(function), "__code__", None):
-        return code.co_filename, code.co_firstlineno
+        return name, code.co_filename, code.co_firstlineno
     definition = class_definition(machine)
-    return file_of_module(machine.__module__), definition.lineno if definition else 1
+    return name, file_of_module(machine.__module__), definition.lineno if definition else 1

@@ -17,7 +17,8 @@ pytest.importorskip("h11", reason="pip install h11")
 from wavetank.programs.kubernetes import machine_test
 from wavetank.programs.kubernetes.releases import KubernetesRelease
 from wavetank.stateful import KubeMachine
-from wavetank.stateful.passes.statistics import NothingTested, pop_totals
+from wavetank.stateful.pass_warnings import NothingTested
+from wavetank.stateful.passes.statistics import pop_totals
 
 pytestmark = pytest.mark.slow
 

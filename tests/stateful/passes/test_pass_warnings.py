@@ -11,7 +11,7 @@ from tests.stateful.apps import BUDGET, deployment, run_test
 from tests.support.apart import run_pytest_in_fork
 from wavetank.model.cluster.users import Cordon
 from wavetank.stateful import KubeMachine, RaftMachine, WeakPassWarning, requests_succeed
-from wavetank.stateful.pass_warnings import warn_if_test_passes
+from wavetank.stateful.pass_warnings import NothingTested, leave_undecided, warn_if_test_passes
 
 
 @pytest.mark.slow
@@ -27,6 +27,20 @@ def test_a_machine_warns_once_for_each_cause_at_its_class():
     with pytest.warns(WeakPassWarning) as caught:
         case.runTest()
     assert [(str(each.message), each.filename) for each in caught] == [("Group: a cause", __file__)]
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("no_shipped_traces")
+def test_an_undecided_cause_fails_a_machine_at_its_class():
+    class Group(RaftMachine):
+        @rule()
+        def remark(self):
+            leave_undecided(self, "a cause")
+
+    case = Group.TestCase()
+    case.settings = settings(case.settings, max_examples=3, stateful_step_count=10)
+    with pytest.raises(NothingTested, match=r"Group is undecided \(test_pass_w.*\):\n  a cause"):
+        case.runTest()
 
 
 SERVICE = """

@@ -14,7 +14,8 @@ from wavetank.stateful.options.cluster_source import describe_cluster_source
 from wavetank.stateful.options.definitions import definitions_of
 from wavetank.stateful.options.machine_options import read_machine_options
 from wavetank.stateful.options.setup import load_machine_setup
-from wavetank.stateful.passes.statistics import NothingTested, pop_totals
+from wavetank.stateful.pass_warnings import NothingTested
+from wavetank.stateful.passes.statistics import pop_totals
 
 pytestmark = pytest.mark.usefixtures("whole_search")
 

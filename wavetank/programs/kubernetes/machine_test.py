@@ -36,8 +36,8 @@ from wavetank.stateful.hypothesis_api.contexts import run_in_hypothesis_test
 from wavetank.stateful.machines import KubeMachine
 from wavetank.stateful.options.definitions import definitions_of
 from wavetank.stateful.options.machine_setup import with_builtin_invariants
+from wavetank.stateful.pass_warnings import NothingTested
 from wavetank.stateful.passes.statistics import (
-    NothingTested,
     count_run,
     count_user_code,
     counting_totals,
