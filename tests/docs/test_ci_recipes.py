@@ -39,7 +39,7 @@ def test_the_page_shows_steps_of_the_workflows():
 
 
 @pytest.mark.slow
-def test_the_pytest_job_fails_on_counterexamples_and_weak_passes(tmp_path):
+def test_the_pytest_job_fails_on_counterexamples_and_undecided_tests(tmp_path):
     workflow = WORKFLOWS["pytest-workflow.yml"]
     folder = yaml.safe_load(workflow)["env"]["TESTS"]
     *_, test, upload = steps_of(workflow)
@@ -48,5 +48,5 @@ def test_the_pytest_job_fails_on_counterexamples_and_weak_passes(tmp_path):
     (tmp_path / folder / "test_db.py").write_text(TESTS)
 
     code, printed = run(f"export TESTS={folder} RUNNER_TEMP=temp; {test['run']}", tmp_path)
-    assert code == 1 and "2 failed" in printed and "WeakPassWarning" in printed, printed
+    assert code == 1 and "2 failed" in printed and "is undecided" in printed, printed
     assert list(tmp_path.glob(upload["with"]["path"].replace("${{ runner.temp }}", "temp") + "/*"))

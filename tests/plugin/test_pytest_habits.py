@@ -244,10 +244,8 @@ def test_late(size):
 """
 
 
-def test_an_option_on_the_instance_is_reported_by_a_pass_and_by_a_failure(tmp_path):
+def test_an_option_on_the_instance_is_an_error(tmp_path):
     result = run_tests(tmp_path, LATE_OPTIONS, "-k", "test_late")
-    result.assert_outcomes(passed=1, failed=1)
-    result.stdout.fnmatch_lines(
-        ["  Ignored options:", "    faults is set on *", "*WeakPassWarning: Late: faults is set *"]
-    )
+    result.assert_outcomes(failed=2)
+    result.stdout.fnmatch_lines(["*Late: faults is set on the instance*"])
     result.stdout.no_fnmatch_line("*user_invariants is set*")

@@ -14,7 +14,7 @@ from wavetank import (
 )
 from wavetank.core.traces.codec import from_json_data
 from wavetank.model.cluster.present_rules import missing_rules
-from wavetank.stateful import KubeMachine, RaftMachine, WeakPassWarning, procedure
+from wavetank.stateful import KubeMachine, RaftMachine, procedure
 
 OF_OLD_TRACE = from_json_data(KubeConfig, {}, "trace", "config")
 
@@ -58,14 +58,14 @@ class Quiet(KubeMachine):
 
 
 @pytest.mark.slow
-def test_a_limit_that_only_the_delays_exceed_warns():
+def test_a_limit_that_only_the_delays_exceed_fails():
     class Pause(Quiet):
         @procedure(within=1)
         def pause(self):
             assert self.kubectl.cordon("n1")
             assert self.kubectl.uncordon("n1")
 
-    with pytest.warns(WeakPassWarning, match="pause exceeds within=1"):
+    with pytest.raises(AssertionError, match="within=1"):
         run_test(Pause)
 
 

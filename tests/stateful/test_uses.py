@@ -19,7 +19,6 @@ from wavetank.engine.timelines import new_timeline_search, play_search
 from wavetank.search.explore.user_code import find_unread_code
 from wavetank.stateful import (
     RunbookMachine,
-    WeakPassWarning,
     controllers_reconcile,
     procedure,
     writes_succeed,
@@ -27,7 +26,7 @@ from wavetank.stateful import (
 from wavetank.stateful.execution.claim_state import ClaimState
 from wavetank.stateful.execution.script_replay import new_machine_of_class
 from wavetank.stateful.hypothesis_api.contexts import run_in_hypothesis_test
-from wavetank.stateful.pass_warnings import restart_causes
+from wavetank.stateful.pass_warnings import NothingTested, restart_causes
 from wavetank.stateful.passes.statistics import pop_totals
 from wavetank.stateful.phases.context import MachineTest
 from wavetank.stateful.phases.current_test import running
@@ -315,5 +314,5 @@ def test_a_target_that_is_reached_by_its_type_warns():
         return (each.status.phase == "Failed" for each in state.objects("Pod"))
 
     waits = type("Waits", (Small,), {"max_disturbances": 0, "first": Reads.first})
-    with pytest.warns(WeakPassWarning, match="returned an iterator"):
+    with pytest.raises(NothingTested, match="returned an iterator"):
         run_test(waits, examples=3, stateful_step_count=5)

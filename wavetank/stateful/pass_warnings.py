@@ -42,6 +42,13 @@ class Undecided(str):
     """
 
 
+class Unreached(Undecided):
+    """A cause that says what no run did. More runs could remove it, so only repeatable ones count.
+
+    Those are the timelines, the random runs with a fixed seed, and the run of a plain test.
+    """
+
+
 class NothingTested(BadInput, AssertionError):
     """The failure of an undecided test: its runs could not have found some violation."""
 
@@ -94,11 +101,13 @@ def note_call(gaps: Gaps, problem: str, *, is_returned: bool = True) -> bool:
 
 
 def holds(machine: ModelMachine[Any], condition: Callable[..., object], *arguments: object) -> bool:
-    """Call a condition of the user's. A pass warns if its result was true only by its type."""
+    """Call a condition of the user's. The test cannot pass if it was true only by its type."""
     __tracebackhide__ = True
     result = condition(*arguments)
-    if cause := describe_misleading_truth(condition, result):
-        warn_if_test_passes(machine, cause)
+    cause = describe_misleading_truth(condition, result)
+    # A precondition may ask whether an attribute of the machine is set, or is not empty.
+    if cause and not any(result is each for each in vars(machine).values()):
+        leave_undecided(machine, cause)
     return bool(result)
 
 

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 F = TypeVar("F", bound=Callable[..., Any])
 
-_OPTION_NAMES = "restart_after, lost_replies, within and counts_delays"
+_OPTION_NAMES = "restart_after, lost_replies and within"
 
 
 @overload
@@ -36,7 +36,6 @@ def procedure(
     restart_after: int | None = None,
     lost_replies: bool = False,
     within: int | None = None,
-    counts_delays: bool = False,
     **arguments: SearchStrategy[Any],
 ) -> Callable[[F], F]: ...
 
@@ -48,7 +47,6 @@ def procedure(
     restart_after: int | None = None,
     lost_replies: bool = False,
     within: int | None = None,
-    counts_delays: bool = False,
     **arguments: SearchStrategy[Any],
 ) -> Any:
     """Declare a runbook: a rule that runs once, and whose own assertions count after a fault::
@@ -66,19 +64,17 @@ def procedure(
     - ``restart_after``: it is also killed at each injection point, and run again from the start
       after this many seconds. Attributes of ``self`` survive the kill, and local variables do not.
     - ``lost_replies``: one call may also return a timeout, with or without having taken effect.
-    - ``within``: it fails if it takes more simulated seconds. With None, it fails if it only
-      repeats its calls: one of them over 1,000 times, or over 50 times for more than an hour.
-    - ``counts_delays``: the time between calls counts towards ``within``. Otherwise, a pass warns
-      if that time would exceed the limit.
+    - ``within``: it fails if it takes more simulated seconds, including the time between calls.
+      With None, it fails if it only repeats its calls: one of them over 1,000 times, or over 50
+      times for more than an hour.
     - Other keywords are strategies for its arguments, as in ``@rule``.
     """
     if method is not None and not isfunction(method):
         raise InvalidDefinition(f"@procedure({method!r:.40}): name the option: {_OPTION_NAMES}")
     _check_seconds("restart_after", restart_after)
     _check_seconds("within", within)
-    for name, switch in ("lost_replies", lost_replies), ("counts_delays", counts_delays):
-        if type(switch) is not bool:
-            raise InvalidDefinition(f"@procedure({name}={switch!r:.40}): expected a bool")
+    if type(lost_replies) is not bool:
+        raise InvalidDefinition(f"@procedure(lost_replies={lost_replies!r:.40}): expected a bool")
     for name, value in arguments.items():
         if not isinstance(value, SearchStrategy):
             raise InvalidDefinition(
@@ -90,7 +86,6 @@ def procedure(
         restart_after=restart_after,
         lost_replies=lost_replies,
         within=within,
-        counts_delays=counts_delays,
     )
     declare = partial(_declare_procedure, options, arguments)
     return declare if method is None else declare(method)

@@ -55,7 +55,7 @@ def test_the_delays_add_up(base):
     class Shop(base):
         faults = {}
 
-        @procedure(within=5, counts_delays=True)
+        @procedure(within=5)
         def grow(self):
             for replicas in range(4, 8):
                 self.kubectl.scale("web", replicas)
@@ -85,7 +85,7 @@ def test_a_procedure_of_etcd_takes_time_too():
         start_converged = True
         faults = {}
 
-        @procedure(within=1, counts_delays=True)
+        @procedure(within=1)
         def restart(self):
             self.inject("crash", 1)
             self.heal("crash", 1)

@@ -12,6 +12,7 @@ from hypothesis import strategies as st
 from tests.stateful.apps import cause_of, counterexample, run_test
 from tests.stateful.inside_rules.reports import section
 from wavetank.stateful import WeakPassWarning, procedure
+from wavetank.stateful.pass_warnings import NothingTested
 
 pytestmark = [
     pytest.mark.slow,
@@ -46,7 +47,7 @@ def test_a_random_name_is_reported_and_never_counted_as_all(machine_with):
         self.kubectl.cordon("n1")
         self.kubectl.add_node(f"pool-{uuid.uuid4().hex[:6]}")
 
-    with pytest.warns(WeakPassWarning, match=r"not repeat itself.*call 2 was kubectl.add_node\("):
+    with pytest.raises(NothingTested, match=r"not repeat itself.*call 2 was kubectl.add_node\("):
         summary = run_test(machine_with(steps, lost_replies=True))
     assert "inside rules: all" not in summary
     assert "some places of script, which does not repeat itself" in summary
@@ -59,7 +60,7 @@ def test_a_list_that_runs_share_is_reported(machine_with):
         if not done:
             done.append(self.kubectl.cordon("n1"))
 
-    with pytest.warns(WeakPassWarning, match="call 1 was kubectl.cordon.* another run not made"):
+    with pytest.raises(NothingTested, match="call 1 was kubectl.cordon.* another run not made"):
         run_test(machine_with(steps, restart_after=1))
 
 

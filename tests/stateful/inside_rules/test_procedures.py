@@ -13,9 +13,10 @@ from tests.stateful.apps import cause_of, counterexample, deployment, run_test
 from tests.stateful.inside_rules.reports import line_of, section
 from wavetank import ControlPlaneConfig
 from wavetank.core.traces.trace_file import dump_trace, load_trace
-from wavetank.stateful import FullMachine, WeakPassWarning, procedure
+from wavetank.stateful import FullMachine, procedure
 from wavetank.stateful.execution.endless_loops import LoopDetector
 from wavetank.stateful.options.rule_options import RuleOptions
+from wavetank.stateful.pass_warnings import NothingTested
 from wavetank.stateful.user_code.call_sites import CallName
 
 slow = pytest.mark.slow
@@ -46,7 +47,7 @@ def test_a_pass_warns_if_it_always_gives_up(base):
             if self.serving() == 30:
                 self.kubectl.scale("web", 31)
 
-    with pytest.warns(WeakPassWarning, match="grow always returned before it changed anything"):
+    with pytest.raises(NothingTested, match="grow always returned before it changed anything"):
         run_test(Shop, examples=5, stateful_step_count=10)
 
 

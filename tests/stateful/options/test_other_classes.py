@@ -6,7 +6,6 @@ from wavetank import FullConfig
 from wavetank.core.errors import BadInput
 from wavetank.stateful import EtcdMachine, KubeMachine, RaftMachine, RunbookMachine
 from wavetank.stateful.options.setup import load_machine_setup
-from wavetank.stateful.pass_warnings import causes_of
 
 
 @pytest.mark.parametrize(
@@ -41,10 +40,9 @@ def test_option_of_another_class(tank_simulation, base, name, owner):
 
 
 @pytest.mark.slow
-def test_class_that_works_without_the_option_gets_a_warning():
+def test_option_of_another_class_in_the_class_body_is_an_error():
     class Mine(RaftMachine):
         confirm_with_z3 = True
 
-    load_machine_setup(Mine)
-    (cause,) = causes_of(Mine)
-    assert "is an option of KubeMachine" in cause
+    with pytest.raises(BadInput, match="is an option of KubeMachine"):
+        load_machine_setup(Mine)

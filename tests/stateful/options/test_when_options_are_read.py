@@ -8,9 +8,10 @@ from hypothesis.stateful import RuleBasedStateMachine, rule, run_state_machine_a
 from tests.stateful.apps import app as app
 from tests.stateful.apps import counterexample, deployment, run_test
 from wavetank.core.errors import BadInput
-from wavetank.stateful import KubeMachine, RaftMachine, WeakPassWarning
+from wavetank.stateful import KubeMachine, RaftMachine
 from wavetank.stateful.options import machine_options
 from wavetank.stateful.options.mistakes import option_names
+from wavetank.stateful.pass_warnings import NothingTested
 from wavetank.stateful.passes.statistics import pop_totals
 from wavetank.strategies import clusters
 
@@ -145,19 +146,17 @@ def test_a_machine_has_no_attribute_or_metaclass_that_could_collide_with_a_users
     assert type(web) is type(Plain)
 
 
-def test_an_option_that_a_rule_assigns_gets_a_warning(web):
+def test_an_option_that_a_rule_assigns_is_undecided(web):
     class Late(web):
         @rule()
         def limit(self):
             type(self).max_disturbances = 0
 
-    with pytest.warns(WeakPassWarning) as caught:
+    with pytest.raises(NothingTested, match="max_disturbances is assigned in the rule limit"):
         run_test(Late)
-    (warning,) = (str(each.message) for each in caught if "is assigned" in str(each.message))
-    assert warning.startswith("Late: max_disturbances is assigned in the rule limit")
 
 
-def test_a_rule_that_is_abandoned_gets_that_warning_too(web):
+def test_a_rule_that_is_abandoned_is_undecided_too(web):
     class Late(web):
         @rule()
         def limit(self):
@@ -165,9 +164,8 @@ def test_a_rule_that_is_abandoned_gets_that_warning_too(web):
             type(self).max_disturbances = 2
             assume(not is_first)
 
-    with pytest.warns(WeakPassWarning) as caught:
+    with pytest.raises(NothingTested, match="is assigned in the rule limit"):
         run_test(Late)
-    assert any("is assigned in the rule limit" in str(each.message) for each in caught)
 
 
 def test_a_failure_names_an_option_that_a_rule_has_assigned(web):

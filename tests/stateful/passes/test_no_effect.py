@@ -137,17 +137,16 @@ TestForeign, TestFull = Foreign.TestCase, Full.TestCase
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("no_shipped_traces")
-def test_a_limit_or_fault_of_a_configuration_that_allows_nothing_gives_a_warning(tmp_path):
+def test_a_limit_or_fault_of_a_configuration_that_allows_nothing_is_undecided(tmp_path):
     output = run_module(tmp_path, CONFIGS)
     unused = "has no effect, because the {} model has no action that it allows"
-    assert "5 passed" in output
-    assert warnings_in(output) == [
-        "Foreign: config: crash_node could never happen; the etcd model has no such action",
-        "Full: config: flip_bit could never happen; "
-        "bit flips are not modelled in a replicated etcd",
-        f"Full: config: raft.reads=3 {unused.format('full')} (read_index, retry_read)",
-        f"Limits: config: raft.forgets=1 {unused.format('etcd')} (forget_leader)",
-        f"Limits: config: raft.reads=2 {unused.format('etcd')} (read_index, retry_read)",
+    assert "3 failed, 2 passed" in output
+    assert sorted(re.findall(r"(?m)^  config: (.*?)(?:; remove it)?$", output)) == [
+        "crash_node could never happen; the etcd model has no such action",
+        "flip_bit could never happen; bit flips are not modelled in a replicated etcd",
+        f"raft.forgets=1 {unused.format('etcd')} (forget_leader)",
+        f"raft.reads=2 {unused.format('etcd')} (read_index, retry_read)",
+        f"raft.reads=3 {unused.format('full')} (read_index, retry_read)",
     ]
 
 
@@ -194,13 +193,13 @@ def test_plain(tank_simulation):
     ],
     ids=["kube", "both", "raft"],
 )
-def test_an_invariant_that_no_model_of_its_module_has_gives_a_warning(
+def test_an_invariant_that_no_model_of_its_module_has_is_undecided(
     tmp_path, machine, more, unchecked
 ):
     (tmp_path / "helpers.py").write_text(HELPERS)
     source = INVARIANTS.replace("MACHINE", machine)
     output = run_module(tmp_path, source + more)
-    assert "failed" not in output
+    assert "Mine is undecided" in output
     assert set(re.findall(r"(\w+) is never checked: this model has no", output)) == unchecked
 
 

@@ -1,6 +1,7 @@
 """A test with a part that had no effect fails, or passes with a warning that names the cause."""
 
 import re
+from contextlib import nullcontext
 from textwrap import indent
 
 import pytest
@@ -102,11 +103,11 @@ CLAIMS = {
     "@property\ndef lazy(self): return requests_succeed('db')": (WARNS, "lazy is never called"),
     "later = (requests_succeed(n) for n in ['db'])": (WARNS, "later is not an option"),
     "known = {n: requests_succeed(n) for n in ['web', 'db']}\nok = known['web']": (PASSES, ""),
-    "needs = {'web': ['db']}": (WARNS, "needs is not an option"),
-    "ok = requests_succeed('web', needs={'db': ['web']})": (WARNS, "reaches default/db"),
-    "@invariant()\ndef ok(self): len(self.state.pods_of('db')) > 0": (WARNS, "add assert"),
-    "@invariant()\ndef ok(self): assert self.state.serving_pods": (WARNS, "always true"),
-    "@invariant()\ndef ok(self): assert 0\n@invariant()\ndef ok(self): ...": (WARNS, "replaced"),
+    "needs = {'web': ['db']}": (FAILS, "needs is not an option"),
+    "ok = requests_succeed('web', needs={'db': ['web']})": (FAILS, "reaches default/db"),
+    "@invariant()\ndef ok(self): len(self.state.pods_of('db')) > 0": (FAILS, "add assert"),
+    "@invariant()\ndef ok(self): assert self.state.serving_pods": (FAILS, "always true"),
+    "@invariant()\ndef ok(self): assert 0\n@invariant()\ndef ok(self): ...": (FAILS, "replaced"),
     "@invariant()\ndef ok(self):\n    if len(self.state.nodes) > 9:\n        assert self": (
         WARNS,
         "ok never reached an assertion",
@@ -118,7 +119,7 @@ CLAIMS = {
         "",
     ),
     "def spare(self): assert self.state.nodes": (WARNS, "spare is never called"),
-    "faults = {'lose_zone': 1}\nmanifests = ['app.yaml', 'node.yaml']": (WARNS, "lose_zone could"),
+    "faults = {'lose_zone': 1}\nmanifests = ['app.yaml', 'node.yaml']": (FAILS, "lose_zone could"),
 }
 
 DISTURBANCES = {
@@ -128,13 +129,17 @@ DISTURBANCES = {
     ),
     "user_operations = ['change_load']": (FAILS, "change_load could never happen.*autoscaler"),
     "user_operations = ['drain']\nmax_user_operations = 0": (FAILS, "max_user_operations above"),
-    "user_operations = ['cordon', 'add_node']": (WARNS, "add_node could never happen"),
+    "user_operations = ['cordon']\n@precondition(lambda self: False)\n@rule()\ndef idle(self): ...": (
+        FAILS,
+        r"the rule idle was never called \(test_it.py:\d+\)",
+    ),
+    "user_operations = ['cordon', 'add_node']": (FAILS, "add_node could never happen"),
     "user_operations = ['cordon']\nfault_seconds = {'crash_node': 5}": (WARNS, "fault_seconds"),
     "def __init__(self):\n    super().__init__()\n    self.faults = {'crash_node': 1}": (
-        WARNS,
+        FAILS,
         "the instance",
     ),
-    "pass": (WARNS, "nothing disturbs the cluster"),
+    "pass": (FAILS, "nothing disturbs the cluster"),
     STRICT + "user_operations = ['drain']": (WARNS, f"can never end: {BLOCKED}"),
     STRICT + "user_operations = ['upgrade_nodes']": (WARNS, f"can never end: {BLOCKED}"),
     STRICT + "user_operations = ['drain']\nends = operations_finish()": (
@@ -168,7 +173,7 @@ PLAIN_TESTS = {
     "cluster.kubectl.scale('db', 0)\nassert cluster.state.serving_pods('db')": (WARNS, "no time"),
     "cluster.kubectl.scale('db', 0)\nassert cluster.state.get('Deployment', 'db')": (PASSES, ""),
     "cluster.run_for(9)\ncluster.claim(requests_succeed('db'))": (WARNS, "no step follows the"),
-    "cluster.kubectl.set_image('db', 'db:v1')": (WARNS, "nothing to change"),
+    "cluster.kubectl.set_image('db', 'db:v1')": (PASSES, ""),
     "assert not cluster.kubectl.set_image('db', 'db:v1')": (PASSES, ""),
     "cluster.run_until(lambda: False, within=1)": (WARNS, "run_until timed out"),
     "cluster.inject('lose_answer')": (WARNS, "lose_answer was not possible"),
@@ -188,8 +193,22 @@ PLAIN_TESTS = {
     "assert cluster.state.serving_pods('web')": (PASSES, ""),
     "cluster.heal('crash_node')": (WARNS, "heal had no effect"),
     "cluster.kubectl.set_load('web', cpu='1')": (WARNS, "no autoscaler of Deployment default/web"),
-    "assert not cluster.state.objects('Pod', labels={'app': 'wbe'})": (WARNS, "never matched"),
-    "tank_simulation('app.yaml', faults={'crash_node': 1})": (WARNS, "crash_node never happened"),
+    "assert not cluster.state.objects('Pod', labels={'app': 'wbe'})": (PASSES, ""),
+    "assert len(cluster.state.objects('Pod', labels={'app': 'wbe'})) < 3": (WARNS, "never matched"),
+    "pods = cluster.state.objects('Pod', labels={'app': 'wbe'})\n"
+    "assert all(pod.status.ready for pod in pods)": (FAILS, r"test_it.py:\d+ never matched"),
+    "def pods(): return cluster.state.objects('Pod', labels={'app': 'wbe'})\n"
+    "for pod in pods():\n    assert pod.status.ready": (FAILS, "never matched"),
+    "for pod in cluster.state.objects('Pod', labels={'app': 'old'}):\n    pytest.fail('left')": (
+        PASSES,
+        "",
+    ),
+    "cluster.kubectl.scale('db', 0)\ncluster.run_for(60)\n"
+    "pods = cluster.state.objects('Pod', labels={'app': 'db'})\n"
+    "assert all(not pod.status.ready for pod in pods)": (PASSES, ""),
+    "assert cluster.run_until(lambda s: (p for p in s.pods_of('db')))": (FAILS, "an iterator"),
+    "assert cluster.state.pods_of('db')[0].status.phase != 'Evicted'": (FAILS, "never 'Evicted'"),
+    "tank_simulation('app.yaml', faults={'crash_node': 1})": (FAILS, "crash_node never happened"),
     "tank_simulation('app.yaml', vary=['placement'])": (WARNS, "vary is an option of the search"),
     "tank_simulation('app.yaml', durations={'db': {'startup': 9}})": (WARNS, "start-up of db"),
     "tank_simulation(['app.yaml', 'empty.yaml'])": (WARNS, "empty.yaml is empty"),
@@ -299,7 +318,7 @@ def test_a_subclass_replaces_the_claims_of_a_container():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("limit", [1, 2])
-def test_an_operation_is_possible_although_others_have_used_up_the_limit(limit, recwarn):
+def test_an_operation_is_possible_although_others_have_used_up_the_limit(limit):
     class Cordons(KubeMachine):
         start_converged = True
         faults = {}
@@ -317,6 +336,6 @@ def test_an_operation_is_possible_although_others_have_used_up_the_limit(limit, 
         def wait(self):
             self.run_for(1)
 
-    run_test(Cordons)
-    is_warned = any("uncordon could never happen" in str(each.message) for each in recwarn)
-    assert is_warned == (limit == 1)
+    undecided = pytest.raises(NothingTested, match="uncordon could never happen")
+    with undecided if limit == 1 else nullcontext():
+        run_test(Cordons)

@@ -191,10 +191,6 @@ def test_a_pass_summarizes_what_was_tried(app, monkeypatch):
         def release(self):
             self.kubectl.set_image("web", "web:v2")
 
-        @precondition(lambda self: False)
-        @rule()
-        def roll_back(self): ...
-
         @invariant()
         def a_pod_serves(self):
             assert self.state.serving_pods("web")
@@ -209,16 +205,17 @@ def test_a_pass_names_unused_rules_and_missed_targets(app):
     def web_has_ninety_pods(cluster):
         return len(cluster.ready_pods("web")) == 90
 
-    class Partly(app(deployment())):
+    class Base(app(deployment())):
+        @precondition(lambda self: False)
+        @rule()
+        def shrink(self): ...
+
+    class Partly(Base):
         max_disturbances = 1
 
         @rule()
         def grow(self):
             self.kubectl.scale("web", 3)
-
-        @precondition(lambda self: False)
-        @rule()
-        def shrink(self): ...
 
     summary = run_test(Partly)
     assert "shrink never" in summary and "targets missed: web_has_ninety_pods" in summary

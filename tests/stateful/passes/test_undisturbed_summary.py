@@ -4,7 +4,7 @@ import pytest
 from hypothesis.stateful import invariant
 
 from tests.stateful.apps import deployment, run_test
-from wavetank.stateful import WeakPassWarning
+from wavetank.stateful.pass_warnings import NothingTested
 
 
 @pytest.mark.slow
@@ -17,8 +17,10 @@ def test_other_durations_and_placements_name_the_undisturbed_run(app):
         def exists(self):
             assert self.state.get("Deployment", "web")
 
-    with pytest.warns(WeakPassWarning, match="nothing disturbs the cluster"):
-        summary = run_test(Shop)
+    with pytest.raises(NothingTested, match="nothing disturbs the cluster"):
+        run_test(Shop)
+    Shop.start_converged = False
+    summary = run_test(Shop)
     assert "sampled: the undisturbed run at 3 points between the corners" in summary
     assert "complete: the undisturbed run from 1 unlucky placement" in summary
     assert "disturbances" not in summary

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any
 from wavetank.core.secrets.secret_texts import hide_in_message
 from wavetank.model.interface import Action
 from wavetank.stateful.execution.scripts import RuleInvocation, RuleLog
+from wavetank.stateful.pass_warnings import Undecided
 from wavetank.stateful.user_code.call_sites import method_of
 
 if TYPE_CHECKING:
@@ -41,7 +42,7 @@ class DeterminismCheck:
                 f"{found}; use no random names or real time, and create lists and dicts in __init__"
             )
         if name in self.differences:
-            execution.gaps[UNREPEATABLE + name] = self.differences[name]
+            execution.gaps[UNREPEATABLE + name] = Undecided(self.differences[name])
 
     def _first_difference(self, execution: Execution[Any], log: RuleLog) -> str:
         config = execution.setup.start.config

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from concurrent.futures import Future
+from contextlib import AbstractContextManager, nullcontext
 from inspect import getclosurevars, isfunction
 from typing import Any, TypeVar
 
-from hypothesis import HealthCheck, Phase, given, settings
+from hypothesis import HealthCheck, Phase, control, given, settings
 from hypothesis import strategies as st
 from hypothesis._settings import local_settings
 from hypothesis.control import current_build_context, currently_in_test_context
@@ -50,6 +51,12 @@ def run_in_hypothesis_test(work: Callable[[], T], wanted: settings | None = None
     with without_statistics():
         run_once()
     return outcome.result(timeout=0)
+
+
+def outside_hypothesis_test() -> AbstractContextManager[object]:
+    """Let the block start a Hypothesis test, although one is running."""
+    context = getattr(control, "_current_build_context", None)
+    return nullcontext() if context is None else context.with_value(None)
 
 
 def hypothesis_test_function() -> Any:

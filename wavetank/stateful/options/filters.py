@@ -5,23 +5,37 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from contextlib import contextmanager
 from difflib import get_close_matches
 from pathlib import Path
+from traceback import walk_stack
 from types import FrameType
-from typing import TypeAlias
+from typing import NamedTuple, TypeAlias
 
 from wavetank.core.errors import BadInput
 from wavetank.core.models import controller_locations
 from wavetank.core.traces.objects_read import Query, is_listening, listening_to_queries
+from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.invariant import Invariant
 from wavetank.model.api.kind_names import kind_name
+from wavetank.model.api.queries import to_label_selector
+from wavetank.model.api.selectors import matches
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import API_SERVER_WRITER
+from wavetank.stateful.user_code.empty_results import Emptiness, meaning_of_emptiness
 
-QueryMatches: TypeAlias = dict[tuple[str, int, str], tuple[str, bool]]
-"""The text of each query, and whether it has returned an object, by file, line and filter."""
+
+class Unmatched(NamedTuple):
+    """A query that has returned nothing, what that means, and the functions that were running."""
+
+    text: str
+    meaning: Emptiness
+    callers: frozenset[str]
+
+
+QueryMatches: TypeAlias = dict[tuple[str, int, str], Unmatched | None]
+"""Each query by its file, line and filter. It has None once it has matched an object."""
 
 _WATCHED_QUERIES = ("objects", "get")
 """The queries that accept a name or label which nothing has. The others raise an error."""
@@ -88,8 +102,24 @@ def _record(query: Query, frame: FrameType) -> None:
     given = [*map(repr, args), *(f"{k}={v!r}" for k, v in options.items())]
     text = f"{query.name}({', '.join((kind_name(kind), *given))})"
     key = frame.f_code.co_filename, frame.f_lineno, "" if query.name == "get" else text
-    if query.result or key not in _matches:
-        _matches[key] = text, bool(query.result)
+    if query.result:
+        _matches[key] = None
+    elif key not in _matches:
+        meaning = meaning_of_emptiness(query.name, frame)
+        if meaning is Emptiness.VACUOUS and _may_have_matched(query):
+            meaning = Emptiness.EXPECTED
+        callers = frozenset(each.f_code.co_name for each, _ in walk_stack(frame))
+        _matches[key] = Unmatched(text, meaning, callers)
+
+
+def _may_have_matched(query: Query) -> bool:
+    """Return whether the objects that a query asks for have been deleted, or are Events."""
+    selector = to_label_selector(query.options.get("labels") or {})
+    store = control_plane_of(query.state).store
+    earlier = (each.previous.value for each in store.events_after(0) if each.previous)
+    return query.kind() == "Event" or any(
+        each.kind == query.kind() and matches(selector, each.metadata.labels) for each in earlier
+    )
 
 
 def collect_matches(total: QueryMatches) -> None:
@@ -100,13 +130,27 @@ def collect_matches(total: QueryMatches) -> None:
 
 def add_matches(total: QueryMatches, later: QueryMatches) -> None:
     """Add later queries to ``total``."""
-    total.update({key: each for key, each in later.items() if each[1] or key not in total})
+    total.update({key: each for key, each in later.items() if not each or key not in total})
 
 
-def describe_unmatched(total: QueryMatches) -> list[str]:
-    """Return the queries that never returned an object, each with its place."""
+def describe_unmatched(total: QueryMatches, *meanings: Emptiness) -> list[str]:
+    """Return the queries that never returned an object, with their places and these meanings."""
     return [
-        f"{text:.120} at {Path(file).name}:{line}"
-        for (file, line, _), (text, has_matched) in sorted(total.items())
-        if not has_matched
+        f"{each.text:.120} at {Path(file).name}:{line}"
+        for (file, line, _), each in sorted(total.items())
+        if each and each.meaning in meanings
     ]
+
+
+def describe_vacuous(total: QueryMatches, exempt: Collection[str]) -> list[str]:
+    """Return the queries that left a check nothing to check, outside the ``exempt`` functions.
+
+    A line counts only if it matched under none of its filters, since a loop may try several.
+    """
+    matched = {key[:2] for key, each in total.items() if each is None}
+    unmatched = {
+        key: each
+        for key, each in total.items()
+        if each and key[:2] not in matched and each.callers.isdisjoint(exempt)
+    }
+    return describe_unmatched(unmatched, Emptiness.VACUOUS)

@@ -1,4 +1,4 @@
-"""Warns of the invariants and limits of a machine that can have no effect in its model."""
+"""Finds the invariants and limits of a machine that can have no effect in its model."""
 
 from __future__ import annotations
 
@@ -17,23 +17,29 @@ from wavetank.core.variants.effects import describe_unused_limits
 from wavetank.invariants.invariant import declared_invariants, is_user_declared
 from wavetank.model.interface import Model
 from wavetank.stateful.options.machine_options import MachineOptions
-from wavetank.stateful.pass_warnings import is_plain_test, warn_if_test_passes
-from wavetank.stateful.user_code.user_source import class_definition, is_library_class, parse_file
+from wavetank.stateful.options.other_classes import CLASSES_BY_MODEL
+from wavetank.stateful.pass_warnings import is_plain_test, leave_undecided
+from wavetank.stateful.user_code.user_source import (
+    class_definition,
+    is_library_class,
+    last_name,
+    parse_file,
+    place_of,
+)
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import MachineClass
 
 
-def warn_of_ineffective_parts(
-    machine: MachineClass, options: MachineOptions, start: Run[Any]
-) -> None:
-    """Give the test of a machine class these warnings if it passes."""
-    for cause in _unchecked_invariants(machine, start.model):
-        warn_if_test_passes(machine, cause)
+def note_ineffective_parts(machine: MachineClass, options: MachineOptions, start: Run[Any]) -> None:
+    """Leave the test of a machine class undecided if it has any."""
+    if options.user_invariants is None:
+        for cause in _unchecked_invariants(machine, start.model):
+            leave_undecided(machine, cause)
     for cause in describe_unused_limits(
         start.model, start.config, _chosen_limits(machine, options)
     ):
-        warn_if_test_passes(machine, f"config: {cause}")
+        leave_undecided(machine, f"config: {cause}; remove it")
 
 
 def _unchecked_invariants(machine: MachineClass, model: Model[Any]) -> Iterator[str]:
@@ -46,18 +52,24 @@ def _unchecked_invariants(machine: MachineClass, model: Model[Any]) -> Iterator[
         if is_local and each.component not in components:
             others = map(model_named, _models_of_module(machine.__module__))
             if all(part.name != each.component for other in others for part in other.components):
-                yield f"{each.name} is never checked: this model has no {each.component!r}"
+                yield (
+                    f"{each.name} is never checked: this model has no {each.component!r} "
+                    f"({place_of(each.check)}); use a machine of another model, or remove it"
+                )
 
 
 def _models_of_module(module: str) -> set[str]:
     """Return the models of the machines that a module defines or uses. An import is not a use."""
     tree = parse_file(file_of_module(module))
-    used = {node.id for node in ast.walk(tree) if isinstance(node, ast.Name)}
+    used = set(map(last_name, ast.walk(tree)))
     models = {
         str(getattr(member, "model", ""))
         for name, member in vars(sys.modules[module]).items()
         if isinstance(member, type) and (name in used or member.__module__ == module)
     }
+    models.update(model for model, name in CLASSES_BY_MODEL.items() if name in used)
+    keywords = (each for each in ast.walk(tree) if isinstance(each, ast.keyword))
+    models.update(getattr(each.value, "value", "") for each in keywords if each.arg == "model")
     if "tank_simulation" in used:
         models.add("kube")
     return models.intersection(huntable_model_names())

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-_CLASSES_BY_MODEL = {
+CLASSES_BY_MODEL = {
     "raft": "RaftMachine",
     "etcd": "EtcdMachine",
     "kube": "KubeMachine",
@@ -23,7 +23,7 @@ _MODELS_BY_CONFIG = {
 
 def advise_class_for_model(model: str) -> str:
     """Return the end of an error message, or "" if the model has no class of its own."""
-    return f"; use {_CLASSES_BY_MODEL[model]}" if model in _CLASSES_BY_MODEL else ""
+    return f"; use {CLASSES_BY_MODEL[model]}" if model in CLASSES_BY_MODEL else ""
 
 
 def advise_class_for_config(config: object) -> str:

@@ -16,14 +16,13 @@ ATOMIC_ATTRIBUTE = "wavetank_atomic"
 
 @frozen
 class RuleOptions:
-    """The options of one rule. The last four are the arguments of ``@procedure``."""
+    """The options of one rule. The last three are the arguments of ``@procedure``."""
 
     is_atomic: bool = False
     is_procedure: bool = False
     restart_after: int | None = None
     lost_replies: bool = False
     within: int | None = None
-    counts_delays: bool = False
 
 
 def read_rule_options(

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+import sys
+from collections.abc import Iterable, Iterator, Mapping
 
 from attrs import frozen
 
 from wavetank.core.variants.restrictions import cluster_config
-from wavetank.invariants.invariant import Kind, is_user_declared
+from wavetank.invariants.invariant import Invariant, Kind, is_user_declared
 from wavetank.manifests.inventory.differences import describe_differences
 from wavetank.model.cluster.programs import OfProgram
 from wavetank.stateful.options.built_in_invariants import ModelChecks
@@ -16,6 +17,8 @@ from wavetank.stateful.options.definitions import MachineDefinitions
 from wavetank.stateful.options.machine_options import MachineOptions
 from wavetank.stateful.options.machine_setup import MachineSetup
 from wavetank.stateful.options.rule_options import RuleOptions
+from wavetank.stateful.pass_warnings import is_plain_test
+from wavetank.stateful.user_code.user_source import place_of
 
 
 @frozen(kw_only=True)
@@ -24,7 +27,9 @@ class MachineFacts:
 
     - ``invariants``: the number of built-in and own invariants that it checks.
     - ``own_invariants``: the names of the machine's own.
-    - ``inherited_invariants``: those from a base class, which may apply only to other machines.
+    - ``shared``: the rules and checks that it shares with other tests, and that may apply only to
+      those. They are inherited, or are ``@always`` functions and their like.
+    - ``places``: the file and line of each rule and invariant.
     - ``declared_claims``: the names of the user's ``@always`` functions and their like.
     - ``own_targets``: the coverage targets that the user has declared.
     - ``rule_options``: those of the user's rules, other than initializers.
@@ -47,7 +52,8 @@ class MachineFacts:
     model: str
     invariants: int
     own_invariants: frozenset[str]
-    inherited_invariants: frozenset[str]
+    shared: frozenset[str]
+    places: Mapping[str, str]
     declared_claims: tuple[str, ...]
     own_targets: frozenset[str]
     rule_options: Mapping[str, RuleOptions]
@@ -80,12 +86,14 @@ def facts_of(own: MachineDefinitions, options: MachineOptions, setup: MachineSet
     targets = [each for each in declared if each.kind is Kind.SOMETIMES]
     checks = [each for each in declared if each.kind is not Kind.SOMETIMES]
     names = frozenset(each.function.__name__ for each in own.invariants)
+    members = own.rules | {each.function.__name__: each for each in own.invariants}
     return MachineFacts(
         machine=own.machine.__name__,
         model=setup.start.model.name,
         invariants=len(checks) + len(names),
         own_invariants=names,
-        inherited_invariants=names.difference(vars(own.machine)),
+        shared=frozenset(_shared_names(own, options, declared)),
+        places={name: place_of(each.function) for name, each in members.items()},
         declared_claims=tuple(each.name for each in checks if is_user_declared(each)),
         own_targets=frozenset(each.name for each in targets if is_user_declared(each)),
         rule_options=own.rule_options,
@@ -105,6 +113,21 @@ def facts_of(own: MachineDefinitions, options: MachineOptions, setup: MachineSet
         cluster=describe_cluster_source(own, options, setup),
         differences=_describe_manifest_differences(setup),
     )
+
+
+def _shared_names(
+    own: MachineDefinitions, options: MachineOptions, declared: Iterable[Invariant]
+) -> Iterator[str]:
+    machine = own.machine
+    names = {*own.rules, *(each.function.__name__ for each in own.invariants), "teardown"}
+    yield from names.difference(vars(machine))
+    if options.user_invariants is None:
+        members = getattr(sys.modules.get(machine.__module__), "__dict__", {}).values()
+        cases = sum(isinstance(each, type) and hasattr(each, "runTest") for each in members)
+        has_neighbours = is_plain_test(machine) or cases > 1
+        for each in filter(is_user_declared, declared):
+            if has_neighbours or each.module != machine.__module__:
+                yield each.check.__name__
 
 
 def _describe_manifest_differences(setup: MachineSetup) -> tuple[str, ...]:

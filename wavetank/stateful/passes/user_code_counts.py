@@ -17,6 +17,7 @@ from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.execution.scripts import RuleInvocation
 from wavetank.stateful.options.filters import QueryMatches, add_matches, collect_matches
 from wavetank.stateful.passes.machine_facts import MachineFacts
+from wavetank.stateful.user_code.empty_results import Emptiness
 
 
 @define
@@ -82,8 +83,12 @@ class UserCodeCounts:
         self.accepted |= other.accepted
 
     def forget_queries_by_name(self) -> None:
-        """Keep only the queries by labels. A plain test often asserts that an object is gone."""
-        self.queries = {key: each for key, each in self.queries.items() if "labels=" in each[0]}
+        """Keep the queries by labels, and vacuous ones. A plain test often sees an object go."""
+        self.queries = {
+            key: each
+            for key, each in self.queries.items()
+            if not each or "labels=" in each.text or each.meaning is Emptiness.VACUOUS
+        }
 
 
 def acceptances_of(execution: Execution[Any]) -> Iterator[tuple[str, str]]:

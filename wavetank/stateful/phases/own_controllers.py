@@ -52,7 +52,6 @@ from wavetank.stateful.execution.scripts import (
 )
 from wavetank.stateful.options.machine_setup import OtherCluster
 from wavetank.stateful.options.other_configs import hunt_steps_of
-from wavetank.stateful.pass_warnings import warn_if_test_passes
 from wavetank.stateful.passes.run_counts import RunCounts
 from wavetank.stateful.phases.case_failures import CaseFailure, SearchFailure
 from wavetank.stateful.phases.current_test import running
@@ -66,11 +65,6 @@ MAX_NAMED = 4
 
 USUAL_DISTURBANCES = 3
 """From this ``max_disturbances`` on, all planned runs are made. A few of them have more."""
-
-ONLY_FROM_COLD_START = (
-    "is violated if it also sees the first reconcile, which start_converged leaves out; "
-    "set start_converged = False to test that"
-)
 
 _Runs = Callable[[Sequence[Run[Any]]], Iterable[Run[Any]]]
 """Makes the runs to check, from the starts of the small clusters."""
@@ -100,11 +94,20 @@ class ControllerSearch:
         self._dismissed = 0
         self._is_small = True
         self._checked: set[str] = set()
+        self._fail_from_cold_start: set[str] = set()
         self._whole_cluster = cache(self._build_whole_cluster)
 
     def find_failure(self, wanted: settings) -> SearchFailure | None:
-        """Return the first violation of a built-in invariant, or the first failure of a claim."""
-        return self._first_failure(partial(self._runs, wanted=wanted))
+        """Return the first violation of a built-in invariant, or the first failure of a claim.
+
+        The steps of a dismissed run may have missed the timing of its error in the whole cluster.
+        So that cluster is then searched too.
+        """
+        runs = partial(self._runs, wanted=wanted)
+        failure = self._first_failure(runs, is_widened=False)
+        if failure is None and self._dismissed:
+            return self._first_failure(runs, is_widened=True)
+        return failure
 
     def repeat(self, case: Any) -> SearchFailure | None:
         """Check only the run of a failure's case."""
@@ -113,9 +116,9 @@ class ControllerSearch:
             for start in starts[case["start"] :][:1]:
                 yield continue_run(start, case["run"])
 
-        return self._first_failure(runs)
+        return self._first_failure(runs, is_widened=case.get("is_widened", False))
 
-    def _first_failure(self, runs: _Runs) -> SearchFailure | None:
+    def _first_failure(self, runs: _Runs, *, is_widened: bool) -> SearchFailure | None:
         whole = self._whole.config
         cluster = self._cluster
         if cluster.real_components or self._test.options.hunt_steps == 0:
@@ -123,41 +126,45 @@ class ControllerSearch:
         # Elections and etcd would take most of the steps, but a claim may rely on them.
         if has_failover(whole) and self._test.options.defect is None:
             plain = evolve(cluster, control_plane=None, api_servers=1, controller_replicas=1)
-            failure = self._search(model_named(MANIFESTS_MODEL), plain, (), runs)
+            failure = self._search(model_named(MANIFESTS_MODEL), plain, (), runs, is_widened)
             if failure is not None or not self._deadlines:
                 return failure
         with running(self._test.for_other_clusters()):
-            return self._search(self._whole.model, whole, self._deadlines, runs)
+            return self._search(self._whole.model, whole, self._deadlines, runs, is_widened)
 
     def _search(
-        self, model: Model[Any], whole: Any, claims: Collection[str], runs: _Runs
+        self, model: Model[Any], whole: Any, claims: Collection[str], runs: _Runs, is_widened: bool
     ) -> SearchFailure | None:
         """Search the small clusters of a ``whole`` configuration, and check these claims too."""
         constraints = ConfigConstraints(model, (), UNRESTRICTED)
         small = small_configs(whole, constraints, has_claims=bool(claims))
         if not (configs := list(map(self._with_limits, small))):
             return None
+        if is_widened:
+            configs = [widened(each, whole) for each in configs]
         checker = Checker.of(model, filterfalse(is_user_invariant, self._whole.checker.invariants))
         starts = [applicable_start(checker, whole, each) for each in configs]
-        self._is_small &= all(each.config in configs for each in starts)
+        self._is_small &= not is_widened and all(each.config in configs for each in starts)
         applicable = {id(each.config): self._applicable(claims, each.config) for each in starts}
         for run in runs(starts):
             self._counts.add_walk(run, has_own_config=False)
             self._counts.add_disturbances(run)
             if run.findings:
-                if is_due_to_omissions(run, whole):
+                if not is_widened and is_due_to_omissions(run, whole):
                     self._dismissed += 1
                     continue
-                return SearchFailure(shrunk_violation(self._test, run), _case_of(run, starts))
+                return SearchFailure(
+                    shrunk_violation(self._test, run), _case_of(run, starts, is_widened)
+                )
             cluster = applicable[id(run.config)]
             while failure := self._failure_of_claim(run, cluster):
                 if self._sees_steps_before_start(failure.name, run.config):
-                    warn_if_test_passes(self._machine, f"{failure.name} {ONLY_FROM_COLD_START}")
+                    self._fail_from_cold_start.add(failure.name)
                     cluster = OtherCluster(run.config, cluster.claims - {failure.name})
                     applicable[id(run.config)] = cluster
                     continue
                 found = CaseFailure(self._machine, failure)
-                return SearchFailure.of_run(found, _case_of(run, starts))
+                return SearchFailure.of_run(found, _case_of(run, starts, is_widened))
         return None
 
     def _with_limits(self, small: Any) -> Any:
@@ -271,9 +278,14 @@ class ControllerSearch:
         if self._dismissed:
             note += f"; {format_count(self._dismissed, 'run')} failed only for lack of objects"
         totals.add_notes([f"{note})"])
+        totals.add_notes(
+            f"not tried: the first reconcile, which violates {name}; set start_converged = False"
+            for name in sorted(self._fail_from_cold_start)
+        )
 
 
-def _case_of(run: Run[Any], starts: Sequence[Run[Any]]) -> dict[str, Any]:
+def _case_of(run: Run[Any], starts: Sequence[Run[Any]], is_widened: bool) -> dict[str, Any]:
     """Name the run's cluster by its number, since a configuration may have Secrets."""
     number = next(n for n, each in enumerate(starts) if each.config is run.config)
-    return {"start": number, "run": encode_run(run, len(starts[number].actions))}
+    steps = encode_run(run, len(starts[number].actions))
+    return {"start": number, "run": steps, "is_widened": is_widened}

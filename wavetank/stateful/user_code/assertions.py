@@ -12,12 +12,18 @@ from inspect import unwrap
 from types import FrameType
 from typing import Any
 
-from wavetank.stateful.user_code.user_source import function_at, last_name, parse_file
+from wavetank.stateful.user_code.user_source import (
+    function_at,
+    last_name,
+    parse_file,
+    with_called_functions,
+)
 
-_LIBRARY_FOLDERS = (sysconfig.get_path("stdlib"), sysconfig.get_path("purelib"))
+_STANDARD_LIBRARY = sysconfig.get_path("stdlib")
+_INSTALLED_PACKAGES = sysconfig.get_path("purelib")
 _RECORDING_CALLS = ("append", "add", "extend", "update", "setdefault", "event", "note", "target")
 
-_UNWATCHED_MODULES = ("wavetank.", "namedtuple_")
+_UNWATCHED_MODULES = ("wavetank.", "hypothesis.", "attr.", "namedtuple_")
 """The constructor of a named tuple has no source, so it would count as unknown user's code."""
 
 
@@ -47,7 +53,8 @@ def watching_assertions(on_reached: Callable[[], object]) -> Iterator[None]:
 @lru_cache(maxsize=256)
 def _assertion_lines(file: str) -> frozenset[int] | None:
     """Return the lines that assert, or decide whether to raise. None for unknown user's code."""
-    if file.startswith((*_LIBRARY_FOLDERS, "<frozen", "<attrs")):
+    is_standard = file.startswith(_STANDARD_LIBRARY) and not file.startswith(_INSTALLED_PACKAGES)
+    if is_standard or file.startswith(("<frozen", "<attrs", "<generated method>")):
         return frozenset()
     if not (tree := parse_file(file)).body:
         return None
@@ -71,6 +78,29 @@ def only_records(function: Callable[..., Any]) -> bool:
         else isinstance(each, ast.Attribute | ast.Subscript) and isinstance(each.ctx, ast.Store)
         for each in nodes
     )
+
+
+@lru_cache(maxsize=256)
+def has_check(function: Callable[..., Any]) -> bool:
+    """Return whether a function, or one of its module that it calls, has an assertion."""
+    code = getattr(unwrap(function), "__code__", None)
+    definition = code and function_at(code.co_filename, code.co_firstlineno)
+    nodes = with_called_functions(code.co_filename, definition) if code and definition else ()
+    return any(map(is_check, nodes))
+
+
+def is_check(node: ast.AST) -> bool:
+    """Return whether a node is a statement that can report a violation."""
+    return isinstance(node, ast.stmt) and (_asserts(node) or is_failure(node))
+
+
+def is_failure(statement: ast.stmt) -> bool:
+    """Return whether a statement reports a violation whenever it runs."""
+    if not isinstance(statement, ast.Expr):
+        return _raises(statement)
+    value = statement.value
+    is_evidence = isinstance(value, ast.Yield)  # of an ``@always`` function
+    return is_evidence or (isinstance(value, ast.Call) and last_name(value.func) == "fail")
 
 
 def _asserts(statement: ast.stmt) -> bool:

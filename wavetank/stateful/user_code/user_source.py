@@ -12,6 +12,7 @@ import os
 import sys
 from collections.abc import Callable, Iterator
 from functools import lru_cache
+from inspect import unwrap
 from itertools import chain
 from pathlib import Path
 from types import CodeType, FrameType, SimpleNamespace
@@ -62,6 +63,12 @@ def function_at(file: str, line: int) -> ast.FunctionDef | None:
             if first == line:
                 return node
     return None
+
+
+def place_of(function: Callable[..., Any]) -> str:
+    """Return the name of a function's file and its first line, as in ``test_web.py:12``."""
+    code = getattr(unwrap(function), "__code__", None)
+    return f"{Path(code.co_filename).name}:{code.co_firstlineno}" if code else "unknown line"
 
 
 def with_called_functions(file: str, root: ast.AST) -> Iterator[ast.AST]:

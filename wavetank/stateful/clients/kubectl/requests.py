@@ -69,7 +69,7 @@ def perform_operation(execution: Execution[Any], granted: Run[Any], action: Acti
         if not isinstance(action, SetBehaviour) and not reach_server(execution):
             return None
         execution.kubectl.stats.add_unchanged()
-        note_call(execution.gaps, f"there was nothing to change when {action.sentence()}")
+        note_call(execution.gaps, "")  # the cluster is as the call asks
         return False
     response = _send(execution, granted, action)
     warn_of_untimed_webhooks(type(execution.machine), control_plane_of(execution.run.state))
