@@ -20,9 +20,8 @@ def test_db_survives(tank_simulation):
 
 def test_without_effect(tank_simulation):
     cluster = tank_simulation("k8s/db.yaml")
-    cluster.kubectl.set_image("db", "db:v1")
-    cluster.run_for(10)
-    assert cluster.state.serving_pods("db")
+    pods = cluster.state.objects("Pod", labels={"app": "bd"})
+    assert all(pod.status.ready for pod in pods)
 """
 
 

@@ -60,7 +60,7 @@ def test_a_list_that_runs_share_is_reported(machine_with):
         if not done:
             done.append(self.kubectl.cordon("n1"))
 
-    with pytest.raises(NothingTested, match="call 1 was kubectl.cordon.* another run not made"):
+    with pytest.raises(NothingTested, match=r"call 1 was kubectl.cordon.* another run not made"):
         run_test(machine_with(steps, restart_after=1))
 
 

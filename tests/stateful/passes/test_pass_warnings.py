@@ -129,7 +129,8 @@ DISTURBANCES = {
     ),
     "user_operations = ['change_load']": (FAILS, "change_load could never happen.*autoscaler"),
     "user_operations = ['drain']\nmax_user_operations = 0": (FAILS, "max_user_operations above"),
-    "user_operations = ['cordon']\n@precondition(lambda self: False)\n@rule()\ndef idle(self): ...": (
+    "user_operations = ['cordon']\n"
+    "@precondition(lambda self: False)\n@rule()\ndef idle(self): ...": (
         FAILS,
         r"the rule idle was never called \(test_it.py:\d+\)",
     ),
@@ -206,7 +207,7 @@ PLAIN_TESTS = {
     "cluster.kubectl.scale('db', 0)\ncluster.run_for(60)\n"
     "pods = cluster.state.objects('Pod', labels={'app': 'db'})\n"
     "assert all(not pod.status.ready for pod in pods)": (PASSES, ""),
-    "assert cluster.run_until(lambda s: (p for p in s.pods_of('db')))": (FAILS, "an iterator"),
+    "assert cluster.run_until(lambda s: (p for p in s.nodes), within=9)": (FAILS, "an iterator"),
     "assert cluster.state.pods_of('db')[0].status.phase != 'Evicted'": (FAILS, "never 'Evicted'"),
     "tank_simulation('app.yaml', faults={'crash_node': 1})": (FAILS, "crash_node never happened"),
     "tank_simulation('app.yaml', vary=['placement'])": (WARNS, "vary is an option of the search"),
