@@ -251,6 +251,9 @@ class KubeConfig(LegacySwitches):
     - ``host_boot_seconds``: how long a host or a worker that a user starts takes to boot.
     - ``boot_seconds_by_host``: that time for the hosts that differ.
       Machines set this field from their ``durations`` option.
+    - ``heartbeat_age``: when a node falls silent, its last heartbeat is at least this old
+      (``heartbeat_age.py``). Machines set this field and the next from their ``durations`` option.
+    - ``restart_jitter``: the most seconds that a kubelet adds to a container's restart back-off.
     - ``template_hashes``: in a saved trace, the original hash of each pod template in which a
       placeholder replaces a Secret's value, so that pods and revisions keep their names.
     - ``long_hash_digits``: the length of a ``pod-template-hash`` where a selector compares it with
@@ -338,6 +341,8 @@ class KubeConfig(LegacySwitches):
     boot_seconds_by_host: FrozenMap[str, int] = field(
         default=FrozenMap(), validator=deep_mapping(instance_of(str), ge(0)), kw_only=True
     )
+    heartbeat_age: int = field(default=0, validator=ge(0), kw_only=True)
+    restart_jitter: int = field(default=0, validator=ge(0), kw_only=True)
     template_hashes: FrozenMap[str, str] = field(
         default=FrozenMap(), kw_only=True, metadata={"digest": False}
     )

@@ -20,6 +20,7 @@ from wavetank.model.cluster.cluster import (
     split_informer_name,
 )
 from wavetank.model.cluster.controller_registry import ControllerRegistry, component_name_of
+from wavetank.model.cluster.heartbeat_age import age_last_heartbeat
 from wavetank.model.cluster.host_outages import power_off_host
 from wavetank.model.cluster.hosts import is_on_sole_host
 from wavetank.model.cluster.informers import disconnect_informer
@@ -224,6 +225,7 @@ def _why_not_partition(plane: ControlPlane, action: CutNode) -> str | None:
 
 
 def _partition_node(plane: ControlPlane, action: CutNode) -> ClusterTransition:
+    plane = age_last_heartbeat(plane, action.node)
     return Transition(evolve(plane, cut=tuple(sorted((*plane.cut, action.node)))))
 
 

@@ -25,8 +25,9 @@ from wavetank.model.client.controller import Controller
 from wavetank.model.client.process import with_program_fields
 from wavetank.model.cluster.cluster import ClusterTransition, ControlPlane
 from wavetank.model.cluster.commit import commit_store_write
-from wavetank.model.cluster.controller_registry import ControllerRegistry
+from wavetank.model.cluster.controller_registry import KUBELET_PREFIX, ControllerRegistry
 from wavetank.model.cluster.handler_choice import is_handled_in_full, start_request_handler
+from wavetank.model.cluster.heartbeat_age import age_last_heartbeat
 from wavetank.model.cluster.hosts import why_api_server_is_silent
 from wavetank.model.cluster.processes import (
     crash_process,
@@ -86,6 +87,8 @@ def terminate_process(
     """Terminate a process and drop the handlers of its pending requests."""
     for number in plane.processes[process].running:
         plane = with_request_handler(plane, process, number, None)
+    if process.startswith(KUBELET_PREFIX):
+        plane = age_last_heartbeat(plane, process.removeprefix(KUBELET_PREFIX))
     return crash_process(plane, cast[process])
 
 

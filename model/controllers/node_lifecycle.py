@@ -80,12 +80,14 @@ class ObservedHeartbeat:
     - ``status_time``: the latest transition of a condition that the kubelet has reported, if any.
     - ``is_assumed``: ``at`` is the time of a heartbeat that the schedule has skipped
       (``cluster/heartbeats.py``).
+    - ``is_aged``: ``at`` was moved back by ``KubeConfig.heartbeat_age`` when the node fell silent.
     """
 
     renew_time: Moment
     at: Moment
     status_time: Since | None = None
     is_assumed: bool = False
+    is_aged: bool = field(default=False, metadata={"digest": False})
 
 
 @frozen

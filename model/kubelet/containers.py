@@ -25,6 +25,11 @@ MAX_BACKOFF_SECONDS = 300
 BACKOFF_RESET_SECONDS = 2 * MAX_BACKOFF_SECONDS
 """Seconds from a container's last restart to its exit after which its backoff resets."""
 
+MAX_RESTART_JITTER = 30
+"""``completeWork`` (pkg/kubelet/pod_workers.go) syncs a pod again when its backoff ends, or else
+after a minute. It adds up to half of that wait.
+"""
+
 
 @frozen
 class BackOff:
@@ -92,12 +97,16 @@ def _backoff_delay(back_off: BackOff | None, finished_at: int) -> int:
     )
 
 
-def remaining_backoff_seconds(known: BackOff | None, finished_at: int, now: int) -> int:
+def remaining_backoff_seconds(
+    known: BackOff | None, finished_at: int, now: int, jitter: int = 0
+) -> int:
     """Return the seconds of backoff left before an exited container can restart.
 
-    ``known`` is the container's backoff state, or None before its first restart.
+    ``known`` is the container's backoff state, or None before its first restart. The restart is
+    up to ``jitter`` seconds late, but at most by half of the delay.
     """
-    return max(0, finished_at + _backoff_delay(known, finished_at) - now)
+    delay = _backoff_delay(known, finished_at)
+    return max(0, finished_at + delay + min(jitter, delay // 2) - now)
 
 
 def back_off_start(run: ContainerRun) -> Moment | None:

@@ -232,6 +232,9 @@ def describe_each(space: AssumptionSpace, order: SearchOrder) -> Iterator[str]:
             if assumptions.slow_peer:
                 played = format_count(coverage.played.total(), "timeline")
             yield f"{_title(space, assumptions)}: {played}"
+    for name in space.varied_timer_offsets():
+        if count := sum(n for each, n in order.repeated.items() if name in each.longest):
+            yield f"repeated with the longest {name}: {format_count(count, 'timeline')}"
 
 
 def _title(space: AssumptionSpace, assumptions: Assumptions) -> str:

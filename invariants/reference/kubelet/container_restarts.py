@@ -53,12 +53,17 @@ def _initial_back_offs(plane: ControlPlane) -> BackOffs:
     return FrozenMap({name: (last.seconds, last.since, 0) for name, last in records})
 
 
-def earliest_restart_time(known: BackOffs, name: str, run: ContainerRun) -> int:
-    """Return the earliest time, on the node's clock, at which the container may restart."""
+def earliest_restart_time(known: BackOffs, name: str, run: ContainerRun, jitter: int = 0) -> int:
+    """Return the earliest time, on the node's clock, at which the container may restart.
+
+    A kubelet with a ``jitter`` waits that much longer, but at most by half of the delay.
+    """
     if (exited := _exit_seen_by_back_off(run)) is None:
         return 0
     delay, restarted_at, _ = known.get(name, (0, 0, 0))
-    return exited + (0 if exited - restarted_at > BACKOFF_RESET else delay)
+    if exited - restarted_at > BACKOFF_RESET:
+        return exited
+    return exited + delay + min(jitter, delay // 2)
 
 
 def _exit_seen_by_back_off(run: ContainerRun) -> int | None:
@@ -232,8 +237,9 @@ def kubelet_starts_all_due_containers(
             name = f"container {run.name} of pod {sync.sandbox.key}"
             if has_started(run) and not run.stopped_for and runs_outdated_image(sync.pod, run):
                 yield f"{name} keeps running {run.image}, although its image has changed"
+            jitter = after.config.restart_jitter
+            due = earliest_restart_time(known, f"{sync.sandbox.uid}/{run.name}", run, jitter)
             if run.state != "running" and not run.held_up_by and should_start(sync.pod, run):
-                due = earliest_restart_time(known, f"{sync.sandbox.uid}/{run.name}", run)
                 if run.starts_at is not None and run.starts_at > sync.now:
                     if not sync.looks_again_by(run.starts_at):
                         yield f"{name} is being created, but no sync is scheduled for its start"
@@ -253,7 +259,7 @@ def kubelet_starts_all_due_containers(
                 sync.now + 10,
                 sync.back_off_end("mount"),
                 sync.back_off_end(f"pull {container.image}") if container else 0,
-                earliest_restart_time(known, f"{sync.sandbox.uid}/{run.name}", run),
+                due,
             )
             if run.held_up_by and should_start(sync.pod, run) and not sync.looks_again_by(retry):
                 yield (

@@ -138,7 +138,10 @@ def _status_time(node: Node) -> int:
 
 
 def _with_other_heartbeats(health: NodeHealth, memory: Any, view: View) -> NodeHealth:
-    """Count a kubelet's new status as a heartbeat, and also one that the schedule has skipped."""
+    """Count a kubelet's new status as a heartbeat, and also one that the schedule has skipped.
+
+    The last heartbeat of a silent node can also be older than it seemed (``heartbeat_age``).
+    """
     news = dict(health.news.items())
     status_times = health.status_times
     for node in view.list(Node):
@@ -150,8 +153,12 @@ def _with_other_heartbeats(health: NodeHealth, memory: Any, view: View) -> NodeH
         if name not in news:
             continue
         renewed, observed_at = news[name]
-        if name in memory.heard and memory.heard[name].is_assumed:
-            observed_at = max(observed_at, memory.heard[name].at)
+        last = memory.heard.get(name)
+        if last is not None and last.is_aged:
+            renewed = last.renew_time
+            observed_at = last.at
+        elif last is not None and last.is_assumed:
+            observed_at = max(observed_at, last.at)
         news[name] = (renewed, view.now if is_new else observed_at)
     return evolve(health, news=FrozenMap.in_order(news), status_times=status_times)
 

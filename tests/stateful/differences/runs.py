@@ -11,5 +11,5 @@ def workload(kind="Deployment", **spec):
 
 def warnings_of(cluster):
     gaps = {}
-    note_differences(cluster._wavetank, gaps, set())
+    note_differences(cluster._wavetank, gaps)
     return " ".join(filter(None, gaps.values()))

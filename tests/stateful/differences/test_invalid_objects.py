@@ -83,8 +83,8 @@ def test_an_owner_without_a_version(start, is_met):
 def test_only_the_first_run_checks_the_initial_objects(start):
     execution = start(device_claim(adminAccess=True))._wavetank
     gaps = {}
-    note_differences(execution, gaps, set())
+    note_differences(execution, gaps)
     [cause] = filter(None, gaps.values())
     del gaps[cause]
-    note_differences(execution, gaps, set())
+    note_differences(execution, gaps)
     assert not any(gaps.values())

@@ -1,4 +1,4 @@
-"""The summary of a pass names the differences of its manifests, and a crash loop's jitter."""
+"""The summary of a pass names the differences of its manifests."""
 
 import pytest
 
@@ -51,16 +51,6 @@ def test_a_machine_has_the_note_only_if_it_passes(tmp_path, is_met):
     totals = Database()._wavetank_test.totals
     totals.has_failed = not is_met
     assert ("zone hints" in " ".join(totals.describe())) is is_met
-
-
-def test_the_jitter_of_a_crash_loop(start, is_met):
-    cluster = start(workload())
-    [pod] = cluster.state.pods_of("db")
-    for _ in range(2 if is_met else 1):
-        assert cluster.inject("container_crashes", f"default/{pod.metadata.name}")
-        cluster.run_for(12)
-    for summary in summaries_of(cluster):
-        assert ("30 s of jitter" in summary) is is_met
 
 
 def test_a_metric_that_never_had_a_value(start, is_met):

@@ -84,11 +84,11 @@ class WarmUps:
         return states
 
     def _known_states(self, cold: Any) -> list[Any]:
-        """Take over a recent warm-up that differs at most in boot times: only users start hosts."""
+        """Take over a recent warm-up that differs at most in the times of boots and of silences."""
         if not warms_up_by_own_rounds(self.model, ()):
             return []
         for position, (other, states) in enumerate(self._recent):
-            if _with_boot_times(other, _cluster(cold)) == cold:
+            if _with_outage_times(other, _cluster(cold)) == cold:
                 del self._recent[position]
                 return [_with_config(each, cold) for each in states]
         return []
@@ -140,11 +140,12 @@ def _with_cluster(config: Any, **changes: Any) -> Any:
     return evolve(config, kube=cluster) if hasattr(config, "kube") else cluster
 
 
-def _with_boot_times(config: Any, source: Any) -> Any:
+def _with_outage_times(config: Any, source: Any) -> Any:
     return _with_cluster(
         config,
         host_boot_seconds=source.host_boot_seconds,
         boot_seconds_by_host=source.boot_seconds_by_host,
+        heartbeat_age=source.heartbeat_age,
     )
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
-from functools import cached_property, partial
+from functools import cached_property, partial, reduce
 from typing import Any
 
 from attrs import evolve, frozen
@@ -32,8 +32,11 @@ from wavetank.search.assumptions.durations import (
     ACCEPTS_AFTER_SIGTERM,
     BOOT,
     CLUSTER_DURATIONS,
+    HEARTBEAT_AGE,
     KUBELET_DURATIONS,
     MAX_SECONDS,
+    MAX_TIMER_OFFSETS,
+    RESTART_JITTER,
     RUN,
     SHUTDOWN,
     STARTUP,
@@ -58,6 +61,11 @@ durations include the boot of a host.
 """
 
 _ENDS = {0: "shortest", MAX_SECONDS: "longest"}
+
+_TIMER_OFFSET_PHRASES = {
+    HEARTBEAT_AGE: "a node's last heartbeat {} s before it falls silent",
+    RESTART_JITTER: "restart jitter of half the back-off, up to {} s",
+}
 
 
 @frozen
@@ -296,6 +304,11 @@ class AssumptionSpace:
         """Return the names of the durations that are varied."""
         return tuple(filter(self._may_vary, self.ranges.varying()))
 
+    def varied_timer_offsets(self) -> list[str]:
+        """Return the timer offsets of which both ends are tried."""
+        offsets = self.ranges.timer_offsets.items()
+        return [name for name, each in offsets if each.least < each.most and self._may_vary(name)]
+
     def _may_vary(self, duration: str) -> bool:
         return DURATIONS in self.vary or duration in self.vary
 
@@ -364,9 +377,8 @@ class AssumptionSpace:
         placement = self.placement_under(assumptions)
         config = self.config if placement is None else placement.config
         config = self.leaders.apply(config, assumptions.leaders)
-        is_varied = DURATIONS in self.vary and assumptions != Assumptions(
-            leaders=assumptions.leaders
-        )
+        of_pods = reduce(Assumptions.with_shortest, MAX_TIMER_OFFSETS, assumptions)
+        is_varied = DURATIONS in self.vary and of_pods != Assumptions(leaders=assumptions.leaders)
         pick = partial(self.seconds, assumptions)
         accepts = False if assumptions.closes_ports else None
         fields = self.ranges.config_fields(
@@ -433,7 +445,10 @@ class AssumptionSpace:
             return Range(seconds, seconds)
 
         text = joined(
-            *self.ranges.describe(assumed), *self._describe_interruptions(), separator=", "
+            *self._describe_timer_offsets(assumptions),
+            *self.ranges.describe(assumed),
+            *self._describe_interruptions(),
+            separator=", ",
         )
         if not assumptions.slow_peer:
             return text
@@ -483,6 +498,11 @@ class AssumptionSpace:
             yield "a port that passes tcpSocket serves requests"
         yield "no extra time for image pulls or volume attachments"
         yield "no races between a controller's workers"
+
+    def _describe_timer_offsets(self, assumptions: Assumptions) -> Iterator[str]:
+        for name, possible in self.ranges.timer_offsets.items():
+            if seconds := self.seconds(assumptions, ANY_WORKLOAD, name, possible):
+                yield f"{_TIMER_OFFSET_PHRASES[name].format(seconds)} ({name})"
 
     def _describe_interruptions(self) -> Iterator[str]:
         has_jobs = any(name == RUN and key != ANY_WORKLOAD for key, name, _ in self.ranges)

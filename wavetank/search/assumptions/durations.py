@@ -35,6 +35,7 @@ from wavetank.model.cluster.endpoint_lag import DEFAULT_ENDPOINT_LAG
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.grouping import group_pairs
 from wavetank.model.kubelet.container_scripts import ignores_sigterm
+from wavetank.model.kubelet.containers import MAX_RESTART_JITTER
 from wavetank.model.kubelet.declarations import declarations_of, declared_fields
 from wavetank.model.kubelet.durations import (
     MAX_CREATION_SECONDS,
@@ -42,6 +43,7 @@ from wavetank.model.kubelet.durations import (
     startup_limits,
 )
 from wavetank.model.kubelet.hooks import POST_START, read_hook
+from wavetank.model.kubelet.kubelet import HEARTBEAT_SECONDS
 from wavetank.model.kubelet.probes import startup_probe
 from wavetank.model.machines.behaviour import (
     ANY_WORKLOAD,
@@ -73,6 +75,14 @@ KUBELET_DURATIONS = (CREATION, PROBE_PHASE)
 CLUSTER_DURATIONS = (ENDPOINTS, LOAD_BALANCER, BOOT)
 """The durations that belong to no workload."""
 
+HEARTBEAT_AGE = "heartbeat_age"
+RESTART_JITTER = "restart_jitter"
+MAX_TIMER_OFFSETS = {HEARTBEAT_AGE: HEARTBEAT_SECONDS, RESTART_JITTER: MAX_RESTART_JITTER}
+"""The upper ends of the *timer offsets*, which are named like their fields of ``KubeConfig``.
+
+They matter in few runs, so no corner has them. Only the timelines that meet one are repeated.
+"""
+
 DEFAULT_MAX_SECONDS = {
     STARTUP: DEFAULT_STARTUP_SECONDS,
     SHUTDOWN: 30,
@@ -92,7 +102,7 @@ MAX_SECONDS = 7 * 86_400
 ACCEPTS_AFTER_SIGTERM = "accepts_after_sigterm"
 """The one entry of the option that is not in seconds."""
 
-OPTION_ENTRIES = (*DEFAULT_MAX_SECONDS, ACCEPTS_AFTER_SIGTERM)
+OPTION_ENTRIES = (*DEFAULT_MAX_SECONDS, *MAX_TIMER_OFFSETS, ACCEPTS_AFTER_SIGTERM)
 
 _BEHAVIOUR_FIELDS = {
     STARTUP: "opens_after",
@@ -138,6 +148,7 @@ class DurationRanges:
     - ``boot``: the range of a host's boot, or None if it is not declared and no host boots.
     - ``obeys_probe_delays``: probes' delays count in every run, as they do in a plain test.
     - ``observed``: what a dump shows of each workload. No probe shortens a measured start-up.
+    - ``timer_offsets``: the range of each of ``MAX_TIMER_OFFSETS``. Iteration leaves them out.
     """
 
     by_workload: Mapping[str, Mapping[str, Range]]
@@ -151,6 +162,7 @@ class DurationRanges:
     boot: Range | None = field(default=None, kw_only=True)
     obeys_probe_delays: bool = field(default=False, kw_only=True)
     observed: Mapping[str, ObservedStartup] = field(factory=dict, kw_only=True)
+    timer_offsets: Mapping[str, Range] = field(factory=dict, kw_only=True)
 
     def __iter__(self) -> Iterator[tuple[str, str, Range]]:
         """Yield each workload's key, a duration's name, and its range."""
@@ -239,6 +251,9 @@ class DurationRanges:
             fields["load_balancer_lag"] = (min(least, most), most)
         if self.boot is not None:
             fields["host_boot_seconds"] = pick(ANY_WORKLOAD, BOOT, self.boot)
+        for name, possible in self.timer_offsets.items():
+            if seconds := pick(ANY_WORKLOAD, name, possible):
+                fields[name] = seconds
         return fields | ({"endpoint_lag": lag} if lag else {})
 
     def _fit_to_probes(
@@ -369,6 +384,9 @@ def duration_ranges(
             probed |= {key_of(each)} if _has_probes(each) else set()
     declared, of_cluster, accepting = _parse_option(option, workloads)
     boot = of_cluster.pop(BOOT, DEFAULT_BOOT_RANGE if boots_hosts else None)
+    timer_offsets = {
+        name: of_cluster.pop(name, Range(0, most)) for name, most in MAX_TIMER_OFFSETS.items()
+    }
     endpoints, load_balancer = map(of_cluster.get, (ENDPOINTS, LOAD_BALANCER))
     shared = declared.get(ANY_WORKLOAD, {})
     defaults = {
@@ -446,6 +464,7 @@ def duration_ranges(
         boot=boot,
         obeys_probe_delays=is_plain and not config.durations,
         observed=observed,
+        timer_offsets=timer_offsets,
     )
 
 
@@ -572,7 +591,7 @@ def _parse_option(
                     accepting[key] = _parse_acceptance(given, f"{name}: ")
                 else:
                     declared[key][entry] = _parse_range(entry, given, f"{name}: ")
-        elif name in CLUSTER_DURATIONS:
+        elif name in CLUSTER_DURATIONS or name in MAX_TIMER_OFFSETS:
             of_cluster[name] = _parse_range(name, value)
         elif name in DEFAULT_MAX_SECONDS:
             declared[ANY_WORKLOAD][name] = _parse_range(name, value)
@@ -602,10 +621,10 @@ def _workload_key(name: Any, workloads: Collection[str]) -> str:
 
 
 def _parse_range(name: Any, value: Any, workload: str = "") -> Range:
-    if workload and name in CLUSTER_DURATIONS:
+    if workload and (name in CLUSTER_DURATIONS or name in MAX_TIMER_OFFSETS):
         verb = "apply" if name == ENDPOINTS else "applies"
         raise BadInput(f"durations: {workload}{name} {verb} to the cluster, as in {_EXAMPLE}")
-    if name not in DEFAULT_MAX_SECONDS:
+    if name not in DEFAULT_MAX_SECONDS and name not in MAX_TIMER_OFFSETS:
         raise BadInput(
             f"durations: {workload}unknown duration {name!r}"
             f"{did_you_mean(str(name), OPTION_ENTRIES)}; expected creation, startup, "
@@ -623,6 +642,7 @@ def _parse_range(name: Any, value: Any, workload: str = "") -> Range:
     limit = MAX_ENDPOINT_LAG if name in CLUSTER_DURATIONS else MAX_SECONDS
     if name == BOOT:
         limit = MAX_BOOT_SECONDS
+    limit = MAX_TIMER_OFFSETS.get(name, limit)
     if not is_pair or not 0 <= ends[0] <= ends[1] <= limit:
         raise BadInput(
             f"durations: {workload}{name}: expected whole seconds up to {limit:,}, or a "

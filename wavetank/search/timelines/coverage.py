@@ -51,6 +51,7 @@ class TimelineCoverage:
     - ``singles_of``: for each pod and host, the timelines in which it started or stopped.
     - ``peers``: the same without the timelines in which no other one did.
     - ``peers_of_rules``: those of the visits that called a rule, in order.
+    - ``with_timer_offsets``: the timelines that can depend on some, with their stages and those.
     """
 
     played: Counter[SearchStage] = field(factory=Counter)
@@ -67,6 +68,7 @@ class TimelineCoverage:
     peers: dict[Peer, list[Timeline]] = field(factory=dict)
     peers_of_rules: dict[Peer, None] = field(factory=dict)
     singles_of: dict[Peer, list[Timeline]] = field(factory=dict)
+    with_timer_offsets: list[tuple[Timeline, SearchStage, tuple[str, ...]]] = field(factory=list)
 
     @property
     def is_complete(self) -> bool:
@@ -81,6 +83,8 @@ class TimelineCoverage:
         self.has_left_job_running |= result.has_left_job_running
         disturbances = result.timeline.disturbances
         last = disturbances[-1][1] if disturbances else None
+        if result.timer_offsets:
+            self.with_timer_offsets.append((result.timeline, task.stage, result.timer_offsets))
         for peer in result.peers:
             self.singles_of.setdefault(peer, []).append(result.timeline)
         for peer in among_several(result.peers):

@@ -50,6 +50,7 @@ from wavetank.search.timelines.timeline import (
     SchedulePoint,
     Timeline,
 )
+from wavetank.search.timelines.timer_offsets import timer_offsets_in_run
 
 MAX_CACHED_STEPS = 12_000
 """Most steps that are cached for the timelines that continue them."""
@@ -122,6 +123,7 @@ class VisitResult:
     - ``has_repeated``, ``has_left_job_running``: whether it ended because CronJobs repeated
       themselves, or at its limit while a Job was running.
     - ``peers``: the pods and hosts that started or stopped after a single disturbance.
+    - ``timer_offsets``: those on which the timeline can depend.
     """
 
     timeline: Timeline
@@ -141,6 +143,7 @@ class VisitResult:
     has_left_job_running: bool = False
     places: CallPlaces | None = None
     peers: Sequence[Peer] = ()
+    timer_offsets: tuple[str, ...] = ()
 
 
 class VisitPlayer:
@@ -179,8 +182,9 @@ class VisitPlayer:
                 self._play_undisturbed(target)
             else:
                 self._play_as_it_is(target)
+            last = control_plane_of(target.run.state)
+            result.timer_offsets = tuple(timer_offsets_in_run(first, target.run.actions, last))
             if visit.stage is SearchStage.SINGLES:
-                last = control_plane_of(target.run.state)
                 result.peers = peers_in_run(first, target.run.actions, last)
         finally:
             result.steps, result.actions = self._progress(target)

@@ -2,7 +2,7 @@
 
 - ``warned.py``, ``listed.py``: one entry for each, from which ``make docs`` writes the tables.
 - ``entry.py``: what an entry has.
-- ``controllers.py``, ``invalid_objects.py``, ``silent_nodes.py``: the detectors.
+- ``controllers.py``, ``invalid_objects.py``: the detectors.
 - ``history.py``: the finished run that detectors read.
 
 ``check`` cannot import this package, so its notes are in ``manifests/inventory/differences.py``.

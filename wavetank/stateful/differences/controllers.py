@@ -90,15 +90,3 @@ def uncollected_orphans(history: RunHistory) -> Iterator[str]:
                 f"{obj.kind} {key_of(obj)} has no owner, so Kubernetes deletes it; the model does "
                 "so only if the owner's CustomResourceDefinition is applied first"
             )
-
-
-def describe_punctual_restarts(history: RunHistory) -> Iterator[str]:
-    """Yield an assumption if a container had to back off. Its first restart has no back-off."""
-    statuses = (
-        status
-        for _, pod in history.writes(Pod.kind)
-        for status in (*pod.status.init_container_statuses, *pod.status.container_statuses)
-    )
-    waits = (each.state.waiting for each in statuses if each.restart_count)
-    if any(each and each.reason == "CrashLoopBackOff" for each in waits):
-        yield "CrashLoopBackOff ends on time (a real kubelet adds up to 30 s of jitter)"

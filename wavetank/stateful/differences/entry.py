@@ -18,8 +18,6 @@ class Difference:
     - ``run``, ``model``, ``kubernetes``: what meets it, and what each side then does, in Markdown.
     - ``source``: the upstream code or issue. A path without a repository is in Kubernetes' own.
     - ``detector``: yields a cause for each occurrence in a finished run.
-    - ``can_be_covered``: the detector yields "" for a run that had the outcome of Kubernetes. One
-      such run ends the test's warning.
     """
 
     name: str
@@ -28,7 +26,6 @@ class Difference:
     kubernetes: str
     source: str
     detector: Callable[[RunHistory], Iterable[str]] | None = None
-    can_be_covered: bool = False
 
     def named(self, causes: Iterable[str]) -> Iterator[str]:
         """Yield the causes of warnings, each with this difference's name."""
@@ -41,4 +38,4 @@ class Difference:
         """Yield the key and the cause of each gap that the detector finds in a run."""
         if self.detector is not None:
             for cause in self.named(self.detector(history)):
-                yield self.name if self.can_be_covered else cause, cause
+                yield cause, cause

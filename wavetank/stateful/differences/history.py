@@ -4,32 +4,21 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from itertools import chain
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.grouping import group_by
-
-if TYPE_CHECKING:
-    from wavetank.stateful.differences.silent_nodes import Silence
 
 
 class RunHistory:
     """What happened between the states ``start`` and ``end``.
 
-    - ``silences``: the times in which a node sent no heartbeat.
     - ``initial``: the objects that the test began with, unless an earlier run has checked them.
     """
 
-    def __init__(
-        self,
-        start: ControlPlane,
-        end: ControlPlane,
-        silences: Sequence[Silence] = (),
-        initial: Sequence[Any] = (),
-    ) -> None:
+    def __init__(self, start: ControlPlane, end: ControlPlane, initial: Sequence[Any] = ()) -> None:
         self.start = start
         self.end = end
-        self.silences = silences
         self.initial = initial
         self._writes = group_by(_read_writes(start, end), lambda write: write[1].kind)
 

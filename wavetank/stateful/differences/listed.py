@@ -155,15 +155,6 @@ LISTED = (
 
 EARLY = (
     Difference(
-        "crash-loop-jitter",
-        "Has a pod that becomes ready after `CrashLoopBackOff`",
-        "Restarts the container when its back-off ends",
-        "Restarts the container at the kubelet's next sync of the pod, several seconds later. "
-        "The jitter is up to 15 s in 1.34, and later up to half of the last wait, but at most "
-        "30 s.",
-        "pkg/kubelet/pod_workers.go",
-    ),
-    Difference(
         "statefulset-min-ready",
         "Has a StatefulSet pod that becomes available, with `minReadySeconds` above 5",
         "Counts the pod as available after exactly `minReadySeconds`",

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from wavetank.stateful.differences import controllers, invalid_objects
 from wavetank.stateful.differences.entry import Difference
-from wavetank.stateful.differences.silent_nodes import unnoticed_silences
 
 # The objects alone show these, so they are named where a test loads or writes objects.
 
@@ -32,18 +31,6 @@ SHORT_NAMES = Difference(
 )
 
 WARNED = (
-    Difference(
-        "silent-node",
-        "Has a node that is silent for 40 to 60 s and stays Ready: it is partitioned, its "
-        "kubelet is stopped, or it crashes or reboots",
-        "Notices a silent node after 55 to 60 s, which is the worse case for a dead node",
-        "May mark the node and its pods not ready after 40 s. These times move with "
-        "`node-monitor-grace-period`. A machine does not warn if the model noticed a silent "
-        "node in another of its runs. A node without pods counts only if the test queries Nodes.",
-        "pkg/controller/nodelifecycle/node_lifecycle_controller.go",
-        unnoticed_silences,
-        can_be_covered=True,
-    ),
     Difference(
         "recreate-beside-ended-pod",
         "Rolls out a `Recreate` Deployment that has a Failed or Succeeded pod",

@@ -16,7 +16,6 @@ from wavetank.stateful.claims.own_invariants import (
 )
 from wavetank.stateful.differences.controllers import uncollected_orphans
 from wavetank.stateful.differences.history import RunHistory
-from wavetank.stateful.differences.silent_nodes import unnoticed_silences
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.execution.run_status import RunPhase
 from wavetank.stateful.execution.scripts import MachineFailure, RuleInvocation
@@ -92,10 +91,8 @@ def _missing_parts(execution: Execution[Any]) -> Iterator[str]:
     yield from unsimulated_causes(execution.gaps)
     if execution.setup.assumptions is not None:
         start = control_plane_of(execution.setup.start.state)
-        history = RunHistory(start, execution.plane, execution.watchers.silence_watch.silences)
+        history = RunHistory(start, execution.plane)
         yield from uncollected_orphans(history)
-        if is_plain_test(execution.machine):  # it may have waited for the node to be noticed
-            yield from filter(None, unnoticed_silences(history))
     if is_plain_test(execution.machine):
         yield from execution.setup.omissions
 

@@ -86,8 +86,6 @@ def _note_query(query: Query, _caller: FrameType) -> None:
         execution = next(iter(_latest_execution), None)
     if execution is not None:
         found = () if query.result is None else query.results()
-        if query.kind() == "Node":
-            execution.watchers.silence_watch.note_read_of_nodes()
         names = names_in_code(type(execution.machine))
         note_read(execution.gaps, plane, query.kind(), found, names)
         _add_to_clients_read(execution, query)

@@ -13,7 +13,6 @@ from wavetank.model.cluster.hosts import is_timed
 from wavetank.model.interface import Action
 from wavetank.stateful.claims.acknowledged_writes import WriteLedger
 from wavetank.stateful.claims.outage_timer import OutageTimer
-from wavetank.stateful.differences.silent_nodes import SilenceWatch
 from wavetank.stateful.execution.availability import (
     AvailabilityMeter,
     ControlPlaneMeter,
@@ -32,7 +31,6 @@ class Watchers:
     """The watchers of one run.
 
     - ``outages``: separates accepted failures of requests from new ones, if the machine takes any.
-    - ``silence_watch``: the times in which a node sent no heartbeat.
     - ``events``: the components' Events, as far as the user's code has read them.
     - ``outage_timers``: that of each claim about the control plane, by the claim's name.
     """
@@ -41,7 +39,6 @@ class Watchers:
         self._setup = setup
         self._uses = uses
         self.outages = None if setup.accepted is None else RunOutages(setup.accepted)
-        self.silence_watch = SilenceWatch()
         self.events = EventLog()
         self.outage_timers: dict[str, OutageTimer] = {}
         self._meter: AvailabilityMeter | None = None
@@ -55,9 +52,7 @@ class Watchers:
             kind = ProcedureDisturbance if is_own else Disturbance
             self.outages.note(kind(control_plane_of(before), action))
         if self._setup.assumptions is not None:
-            plane = control_plane_of(run.state)
-            self._note_boots(plane)
-            self.silence_watch.observe(control_plane_of(before), plane)
+            self._note_boots(control_plane_of(run.state))
         self.events.note_step(before, run)
         if self._meter is not None:
             self._meter.observe(control_plane_of(run.state))
