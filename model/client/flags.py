@@ -35,23 +35,14 @@ This is the fix of Kubernetes 1.37 for anomaly T22: after a lost response, a Cro
 its Job as active.
 """
 
-NO_TAINT_RETRY_FLAG = "cordon-taint-skips-retry"
-"""A model-only flag: with 1, a failed update of the cordon taint is not retried.
-
-The taint then stays wrong until the Node next changes, as in Kubernetes (anomaly H20).
-"""
-
-COUNTED_DELETIONS_FLAG = "daemonset-counts-deletions"
-"""A model-only flag: with 1, any terminating pod meets a DaemonSet's expectation.
-
-A deletion can then be counted twice, so that a rollout exceeds maxUnavailable (anomaly D22).
-"""
-
 TERMINATING_VICTIMS_FLAG = "scheduler-preempts-terminating-pods"
 """A model-only flag: with 1, a victim that is already terminating is marked and deleted again.
 
 Kubernetes did that until 1.34. Pull request 134294 made the scheduler skip such a victim.
 """
+
+CORRECTED_FLAGS = ("cordon-taint-skips-retry", "daemonset-counts-deletions")
+"""Flags in files before trace format 16. The model always behaves as it did with them."""
 
 GRACE_PERIOD_FLAG = "node-monitor-grace-period"
 
@@ -61,8 +52,6 @@ FLAG_DEFAULTS: FrozenMap[str, int] = FrozenMap(
     {
         **dict.fromkeys(LEGACY_FLAGS, 1),
         CRON_JOB_LOOKUP_FLAG: 0,
-        NO_TAINT_RETRY_FLAG: 0,
-        COUNTED_DELETIONS_FLAG: 0,
         TERMINATING_VICTIMS_FLAG: 0,
         "large-cluster-size-threshold": 50,
         "max-endpoints-per-slice": 100,
@@ -80,6 +69,10 @@ MODEL_ONLY_FLAGS = frozenset(name for name, default in FLAG_DEFAULTS.items() if 
 def validate_flags(config: Any, attribute: Any, flags: FrozenMap[str, int]) -> None:
     """Validate a field of flags. Raises ``ValueError`` for an unknown or non-positive flag."""
     for name, value in flags.items():
+        if name in CORRECTED_FLAGS:
+            raise ValueError(
+                f"{attribute.name}: remove {name!r}; the model always behaves that way"
+            )
         if name not in FLAG_DEFAULTS:
             raise ValueError(
                 f"{attribute.name}: unknown flag {name!r}; choose from: {', '.join(FLAG_DEFAULTS)}"

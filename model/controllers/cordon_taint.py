@@ -9,14 +9,16 @@ from __future__ import annotations
 
 from wavetank.model.api.node import Node
 from wavetank.model.api.selectors import Taint
-from wavetank.model.apiserver.requests import Get
+from wavetank.model.apiserver.requests import Get, Response
 from wavetank.model.client.controller import controller
 from wavetank.model.client.effects import Reconciled, Reconciling
-from wavetank.model.client.flags import NO_TAINT_RETRY_FLAG
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 
 UNSCHEDULABLE_TAINT = Taint("node.kubernetes.io/unschedulable")
+
+STATUS_REPORT_SECONDS = 300
+"""The kubelet's ``nodeStatusReportFrequency``. A timer stands for its report of the same status."""
 
 
 def with_cordon_taint(node: Node, now: int | None = None) -> Node:
@@ -33,25 +35,19 @@ def with_cordon_taint(node: Node, now: int | None = None) -> Node:
 
 
 def reconcile(view: View, key: str) -> Reconciling:
-    """Add or remove the unschedulable taint on one node."""
+    """Add or remove the unschedulable taint on one node.
+
+    ``doNodeProcessingPassWorker`` drops any error but a conflict, so the taint stays wrong until
+    the Node next changes (anomaly H20). At the latest, the kubelet's status report changes it.
+    """
     node = view.get(Node, key)
     if node is not None and (updated := with_cordon_taint(node, view.now)) is not node:
-        if view.flag(NO_TAINT_RETRY_FLAG):
-            return (yield from _update_without_retry(view, updated))
-        yield view.update(updated)
+        response: Response = yield Get(Node.kind, key)
+        if response.ok:
+            response = yield view.update(updated)
+        if not response.ok and response.code != 409:
+            return Reconciled(STATUS_REPORT_SECONDS, "the error is dropped")
     return None
-
-
-def _update_without_retry(view: View, updated: Node) -> Reconciling:
-    """Read the node and update it, retrying only after a conflict.
-
-    As upstream, any other error is dropped, so the taint stays wrong until the Node next changes
-    (anomaly H20).
-    """
-    response = yield Get(Node.kind, updated.metadata.name)
-    if response.ok:
-        response = yield view.update(updated)
-    return None if response.ok or response.code == 409 else Reconciled(note="the error is dropped")
 
 
 CORDON_TAINT_CONTROLLER = controller("cordon-taint-controller", Node, reconcile)

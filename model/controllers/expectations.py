@@ -41,6 +41,8 @@ class Expectations:
     - ``creations``: the number of pods still expected to appear.
     - ``deletions``: UIDs of the pods expected to be deleted.
     - ``since``: when the expectations were last set, in seconds on the controller's clock.
+    - ``forgotten``: the UID of the last pod whose expected deletion was dropped because another
+      pod's was observed. Only the DaemonSet controller does that.
     """
 
     creations: int = 0
@@ -48,6 +50,7 @@ class Expectations:
     since: Moment = field(
         default=0, metadata={TYPE_METADATA_KEY: lambda each: Unread if each.fulfilled else Moment}
     )
+    forgotten: str = ""
 
     @property
     def fulfilled(self) -> bool:
@@ -57,25 +60,6 @@ class Expectations:
     def without(self, uid: str) -> Expectations:
         """Return a copy that no longer expects the deletion of the pod with this UID."""
         return evolve(self, deletions=tuple(each for each in self.deletions if each != uid))
-
-
-@frozen
-class CountedExpectations(Expectations):
-    """Expectations that the deletion of any pod lowers, as in a real DaemonSet controller.
-
-    One deletion can thus be counted twice, and the controller syncs on a stale cache (anomaly D22).
-
-    ``forgotten``: the UID of the last pod whose expected deletion was dropped because another pod's
-    was observed.
-    """
-
-    forgotten: str = ""
-
-    def without(self, uid: str) -> Expectations:
-        """Return a copy that expects one deletion less."""
-        if uid in self.deletions or not self.deletions:
-            return Expectations.without(self, uid)
-        return evolve(self, deletions=self.deletions[1:], forgotten=self.deletions[0])
 
 
 ExpectationsByOwner = FrozenMap[str, Expectations]

@@ -21,6 +21,7 @@ from wavetank.invariants.kube.oracle.daemon_sets import (
     rolling_update_limits,
     target_node,
 )
+from wavetank.invariants.kube.oracle.miscounted_deletions import daemon_pod_deletion_was_miscounted
 from wavetank.invariants.kube.oracle.missed_events import (
     MissedKeys,
     keys_to_sync_after,
@@ -49,6 +50,7 @@ from wavetank.invariants.kube.oracle.stale_reads import (
 from wavetank.invariants.kube.oracle.stalls import expected_pod_was_never_observed
 from wavetank.invariants.kube.oracle.state import runs_controllers
 from wavetank.invariants.topics import Only
+from wavetank.invariants.triggers import ExcusedSubjects, with_subject
 from wavetank.model.api.controller_revision import ControllerRevision
 from wavetank.model.api.daemon_set import DaemonSet
 from wavetank.model.api.meta import is_deleting, key_of
@@ -228,8 +230,11 @@ def _nodes_over_max_unavailable(
         versions_replaced_during_syncs,
         acknowledged_pod_deletions,
         daemon_set_sync_age,
+        pod_deletion_request_was_delayed,
     ),
-    unless=pod_deletion_request_was_delayed,
+    # Anomaly D22: the miscounted deletion lets a sync run on a cache that lacks the awaited one.
+    anomaly="D22",
+    unless=daemon_pod_deletion_was_miscounted,
 )
 def daemonset_respects_max_unavailable(
     before: ControlPlane,
@@ -239,15 +244,19 @@ def daemonset_respects_max_unavailable(
     replaced: ReplacedVersions,
     deleted: RecentPodDeletions,
     sync_age: int,
+    was_delayed: ExcusedSubjects,
 ) -> Iterator[str]:
     """A DaemonSet deletes an available pod only if at most maxUnavailable nodes then lack one."""
+    if was_delayed:
+        return
     for write in awaited_writes(before, observed, replaced, deleted):
         owners = write.owners(DaemonSet.kind)
         unavailable = [_nodes_over_max_unavailable(write, each, sync_age) for each in owners]
         if unavailable and all(unavailable):
-            yield (
+            yield with_subject(
+                owners[0].metadata.uid,
                 f"{write.seen.sentence()}: DaemonSet {key_of(owners[0])} now has no available pod "
-                f"on {', '.join(unavailable[0])}, which is more nodes than maxUnavailable allows"
+                f"on {', '.join(unavailable[0])}, which is more nodes than maxUnavailable allows",
             )
 
 

@@ -27,7 +27,6 @@ from wavetank.invariants.step_diff import depends_on
 from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
 from wavetank.model.api.node import Node
 from wavetank.model.apiserver.requests import Get, Update
-from wavetank.model.client.flags import NO_TAINT_RETRY_FLAG
 from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
@@ -35,6 +34,9 @@ from wavetank.model.interface import Action
 
 CORDON_TAINT_CONTROLLER = "cordon-taint-controller"
 UNSCHEDULABLE_TAINT = "node.kubernetes.io/unschedulable"
+
+CORDON_TAINT_ROUNDS = 24
+"""Four minutes. The taint must not have to wait for the kubelet's status report, after five."""
 
 OWNED_TAINTS = {
     NODE_LIFECYCLE_CONTROLLER: CONDITION_TAINT_KEYS,
@@ -93,19 +95,19 @@ def node_controllers_change_only_own_taints(
 def taint_update_was_dropped(
     before: ControlPlane, answered: Answered, after: ControlPlane
 ) -> TriggerResult:
-    """A request for a node fails, other than by a conflict, and a flag has turned retries off."""
-    request, response = answered.request, answered.response
-    if NO_TAINT_RETRY_FLAG not in before.config.flags or response.ok or response.code == 409:
+    """A request for the update of a node's unschedulable taint fails, other than by a conflict."""
+    request = answered.request
+    if answered.response.ok or answered.response.code == 409:
         return False
-    if isinstance(request, Update):
+    if isinstance(request, Update) and request.obj.kind == Node.kind:
         return (request.obj.metadata.name,)
-    return isinstance(request, Get) and (request.key,)
+    return isinstance(request, Get) and request.kind == Node.kind and (request.key,)
 
 
 @eventually(
     "kube",
     source="Kubernetes documentation: Taints and Tolerations, Taint Nodes by Condition",
-    within=rounds_to_converge,
+    within=CORDON_TAINT_ROUNDS,
     needs=_has_cordon_taint_controller,
     # Anomaly H20: after one failed request, the taint stays wrong until the Node next changes.
     anomaly="H20",

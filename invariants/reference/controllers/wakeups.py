@@ -18,7 +18,6 @@ from typing import Any
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import transition
-from wavetank.invariants.kube.lifecycle.node_taints import taint_update_was_dropped
 from wavetank.invariants.kube.oracle.endpoints import backend_pods, managing_service_key
 from wavetank.invariants.kube.oracle.jobs import terminal_condition
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, missed_wakeups
@@ -360,7 +359,8 @@ def _find_unqueued_work(
             continue
         if timer is not None and (timer <= MAX_RETRY_DELAY or base_name in POLLING_CONTROLLERS):
             continue
-        if timer is not None and process.retry_of(key):
+        # The cordon taint controller drops its errors, and waits for the next status report.
+        if timer is not None and (process.retry_of(key) or base_name == "cordon-taint-controller"):
             continue
         if _waits_without_event(base_name, process, view, key):
             continue
@@ -422,7 +422,6 @@ def controller_enqueues_event_that_needs_reconcile(
     source="Kubernetes community: Writing Controllers; client-go workqueue: AddAfter",
     when=attrgetter("clock"),
     ghosts=(keys_with_unhandled_events, missed_wakeups, deferred_keys),
-    unless=taint_update_was_dropped,
 )
 def controller_requeues_time_based_work(
     before: ControlPlane,

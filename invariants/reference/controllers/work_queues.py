@@ -12,7 +12,6 @@ from collections.abc import Generator, Iterator
 from typing import Any
 
 from wavetank.invariants.invariant import history, transition
-from wavetank.invariants.kube.lifecycle.node_taints import taint_update_was_dropped
 from wavetank.invariants.kube.oracle.ignored_events import keys_stalled_by
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, missed_wakeups
 from wavetank.invariants.kube.oracle.names import MIN_SERVER_ERROR_CODE
@@ -70,8 +69,11 @@ CONTROLLERS_IGNORING_404 = (
 )
 """The controllers that treat a 404 response to a DELETE as success."""
 
-MAX_RETRY_DELAY, SLOW_RETRY_CONTROLLERS = 15, ("cronjob-controller", "namespace-controller")
-"""Seconds within which a failed sync is retried, and the controllers that may wait longer."""
+MAX_RETRY_DELAY = 15
+"""Seconds within which a failed sync is retried."""
+
+SLOW_RETRY_CONTROLLERS = ("cordon-taint-controller", "cronjob-controller", "namespace-controller")
+"""The controllers that may wait longer."""
 
 
 @frozen
@@ -110,7 +112,6 @@ def _lists_pods_without_finalizers(seen: Answered) -> bool:
     start=FrozenMap(),
     sees=(ReconcileBegan, Answered, ReconcileRan),
     by=CHECKED_CONTROLLERS,
-    unless=taint_update_was_dropped,
 )
 def controller_requeues_on_error_not_on_success(
     syncs: FrozenMap[ProcessName, SyncErrors], seen: ReconcileBegan | Answered | ReconcileRan

@@ -33,7 +33,6 @@ from wavetank.model.client.effects import (
     requeue_after_error,
     with_availability_timer,
 )
-from wavetank.model.client.flags import COUNTED_DELETIONS_FLAG
 from wavetank.model.client.view import View
 from wavetank.model.controllers.adoption import (
     adoptable_orphans,
@@ -55,10 +54,11 @@ from wavetank.model.controllers.daemon_set.planning import (
 )
 from wavetank.model.controllers.daemon_set.status import compute_daemon_set_status
 from wavetank.model.controllers.expectations import (
-    CountedExpectations,
     Expectations,
+    controller_uid_of,
     create_pods,
     delete_pods,
+    object_removed_by,
     satisfied_expectations,
     seconds_until_expiry,
     update_expectations,
@@ -109,8 +109,6 @@ def reconcile(view: View, key: str) -> Reconciling:
         return requeue_after_error(versions)
     hashed = versions.wanted.metadata.labels[REVISION_HASH_LABEL]
     expected: Expectations | None = (yield Recall()).get(owner.metadata.uid)
-    if expected is None and view.flag(COUNTED_DELETIONS_FLAG):
-        yield Remember((yield Recall()).set(owner.metadata.uid, CountedExpectations()))
     claimed = yield from claim_objects(view, owner, owner.spec.selector, Pod)
     if isinstance(claimed, Response):
         return requeue_after_error(claimed)
@@ -127,7 +125,7 @@ def reconcile(view: View, key: str) -> Reconciling:
         if failed is None and rolls and (yield from _expectations_satisfied(owner, view.now)):
             placed = plan.nodes  # ``pods`` lacks their new pods; the real controller lists again
             plan = plan_rolling_update(owner, nodes, pods, hashed, view.now)
-            if isinstance(expected, CountedExpectations):
+            if expected and expected.forgotten:
                 # Upstream visits the nodes in random order. This is the worst one.
                 last = [
                     target_node_name(e) for e in claimed if e.metadata.uid == expected.forgotten
@@ -246,10 +244,28 @@ def apply_failed_pod_backoff(
     return evolve(plan, gone=gone), min(waits, default=None)
 
 
+def _count_unexpected_deletion(memory: DaemonSetMemory, event: WatchEvent) -> DaemonSetMemory:
+    """Let the deletion of one pod meet the expectation for another.
+
+    ``deletePod`` lowers a counter for each event of a terminating pod, and again for its removal.
+    The controller can then sync on a stale cache, and exceed maxUnavailable (anomaly D22).
+    """
+    pod = event.obj if is_deleting(event.obj) else object_removed_by(event)
+    if pod is None:
+        return memory
+    expected: Expectations | None = memory.get(controller_uid_of(pod))
+    if expected is None or not expected.deletions or pod.metadata.uid in expected.deletions:
+        return memory
+    lowered = evolve(expected, deletions=expected.deletions[1:], forgotten=expected.deletions[0])
+    return memory.set(controller_uid_of(pod), lowered)
+
+
 def _update_expectations(memory: DaemonSetMemory, event: WatchEvent) -> DaemonSetMemory:
     """Update the expectations from a watch event, and drop the state of a deleted DaemonSet."""
     if event.kind not in (Pod.kind, DaemonSet.kind):
         return memory
+    if event.kind == Pod.kind:
+        memory = _count_unexpected_deletion(memory, event)
     memory = update_expectations(memory, event)
     if event.kind == DaemonSet.kind and event.type == "DELETED":
         uid = event.obj.metadata.uid

@@ -15,6 +15,7 @@ from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.config import web_deployment
+from wavetank.model.frozen_map import FrozenMap
 from wavetank.search.generation.clusters import GeneratedCluster
 from wavetank.search.scenarios.player import ScenarioPlayer
 
@@ -80,12 +81,6 @@ def test_anomaly_needs_its_cause_and_is_excused_in_other_hunts(anomaly):
     assert not play_anomaly_script(anomaly, CONTROLS[anomaly], anomaly).findings
 
 
-@pytest.mark.parametrize("anomaly", ["H20"])
-def test_optional_anomaly_needs_its_flag(anomaly):
-    (name,) = defect_named(anomaly).breaks
-    assert not play_anomaly_script(anomaly, SCRIPTS[anomaly], anomaly, name, flags={}).findings
-
-
 REJECT = "apply" + "; catch_up daemonset-controller; catch_up kubelet-n1" * 9
 
 
@@ -102,12 +97,12 @@ STALE_ROLLOUT = "roll_out; settle; receive daemonset-controller/Pod; settle"
 
 
 @pytest.mark.slow
-def test_daemonset_exceeds_max_unavailable_only_with_the_flag_and_a_surplus_pod():
+def test_daemonset_exceeds_max_unavailable_only_with_a_surplus_pod():
     (name,), script = defect_named("D22").breaks, f"{SURPLUS}; {STALE_ROLLOUT}"
     assert name in [
         each.invariant.name for each in play_anomaly_script("D22", script, "D22").findings
     ]
-    assert not play_anomaly_script("D22", script, "D22", name, flags={}).findings
+    assert not play_anomaly_script("D22", script, "").findings
     assert not play_anomaly_script("D22", script.replace("apply surplus; ", ""), "D22").findings
 
 
@@ -157,3 +152,27 @@ def test_revision_holds_a_template_however_zero_values_are_encoded():
 
     assert holds(creationTimestamp=None, annotations={})
     assert not holds(annotations={"restartedAt": "now"})
+
+
+@pytest.mark.slow
+def test_the_next_status_report_repairs_a_taint_whose_update_was_dropped():
+    config = defect_named("H20").config
+    run = Run(KUBE, config, Checker.of(KUBE, invariants_for(KUBE)))
+    player = ScenarioPlayer(run, GeneratedCluster(config, {}))
+
+    def is_tainted_after(script):
+        for command in script.split("; "):
+            player.play(command)
+        return any(
+            "unschedulable" in each.key for each in run.state.object("Node", "n1").spec.taints
+        )
+
+    assert is_tainted_after(f"{SCRIPTS['H20']}; wait 290")
+    assert not is_tainted_after("wait 20")
+    assert not run.findings
+
+
+@pytest.mark.parametrize("flag", ["cordon-taint-skips-retry", "daemonset-counts-deletions"])
+def test_a_flag_that_became_the_default_is_rejected_with_its_fix(flag):
+    with pytest.raises(ValueError, match=f"remove '{flag}'"):
+        evolve(defect_named("H20").config, flags=FrozenMap({flag: 1}))

@@ -42,14 +42,6 @@ LISTED = (
         "pkg/controller/statefulset",
     ),
     Difference(
-        "daemonset-counts-deletions",
-        "Rolls out a DaemonSet that has adopted a pod",
-        "Respects `maxUnavailable`, unless you set `daemonset-counts-deletions` in "
-        "`KubeConfig.flags`",
-        "Can count a pod's deletion twice, and exceed `maxUnavailable` ([D22](reference/bugs.md))",
-        "pkg/controller/daemon",
-    ),
-    Difference(
         "all-nodes-unreachable",
         "Has two or more nodes, all unreachable for five minutes",
         "Evicts no pod",
@@ -183,13 +175,6 @@ EARLY = (
         "Limits only the [retries](kubernetes-model.md#retries) of each key",
         "Also retries at most ten keys a second, after a burst of 100",
         "k8s.io/client-go/util/workqueue",
-    ),
-    Difference(
-        "cordon-taint-retry",
-        "Has the fault `refuse_write` reject the update of a cordoned node's taint",
-        "Retries the update, unless you set `cordon-taint-skips-retry` in `KubeConfig.flags`",
-        "Waits until the Node next changes ([H20](reference/bugs.md))",
-        "pkg/controller/nodelifecycle",
     ),
     Difference(
         "equal-priority",

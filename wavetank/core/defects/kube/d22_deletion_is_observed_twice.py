@@ -3,9 +3,7 @@
 ``deletePod`` lowers a counter for a pod's deletionTimestamp, and again for its removal. The second
 event can meet the expectation for another pod, so a sync runs on a cache that shows that pod as
 available. The real controller then picks a pod at random, and does no harm if it picks the same.
-
-By default the model expects deletions by UID. With the flag ``daemonset-counts-deletions`` it
-counts them, and always picks another pod. Every hunt with that flag reports the violation.
+The model always picks another pod.
 """
 
 from wavetank.core.defects.defect import Anomaly
@@ -14,7 +12,6 @@ from wavetank.core.variants.building_blocks import (
     web_pod,
     with_spec,
 )
-from wavetank.model.client.flags import COUNTED_DELETIONS_FLAG
 from wavetank.model.cluster.config import KubeConfig, example_node
 from wavetank.model.frozen_map import FrozenMap
 
@@ -22,7 +19,7 @@ DEFECT = Anomaly(
     id="D22",
     name="ds-deletion-observed-twice",
     title="A DaemonSet counts a surplus pod's deletion twice, syncs on a stale cache, and exceeds "
-    f"maxUnavailable. The model shows this only with the flag {COUNTED_DELETIONS_FLAG}.",
+    "maxUnavailable.",
     source="daemon_controller.go: updatePod, deletePod (unconfirmed upstream)",
     model="kube",
     breaks=("daemonset_respects_max_unavailable",),
@@ -38,7 +35,6 @@ DEFECT = Anomaly(
         edits=(with_spec(web_pod("surplus"), node_name="n1"),),
         images=("web:2",),
         max_user_operations=2,
-        flags=FrozenMap({COUNTED_DELETIONS_FLAG: 1}),
         controllers=("daemonset-controller", "scheduler"),
         user_operations=("apply", "roll_out"),
     ),
