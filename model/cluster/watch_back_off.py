@@ -2,8 +2,12 @@
 
 A reflector retries with an exponential back-off (client-go, ``tools/cache/reflector.go``). Each
 wait has its mean length here, and a longer outage never has a shorter back-off. An outage in which
-no time passes has none. Each outage begins with the shortest wait, and the waits never shrink. A
-real back-off is reset by time, since client-go 0.36 every two minutes (``DelayWithReset``).
+no time passes has none.
+
+A success does not reset the back-off. The first retry that comes over two minutes after the last
+reset does (``backoffManager.Step`` in apimachinery, ``pkg/util/wait/backoff.go``), so an outage
+that begins earlier continues the waits of the one before. Within one outage the waits never shrink
+here: jitter spreads the resets of a process's informers over a minute, and the slowest one counts.
 
 A cluster is taken to have leader election even if the model runs one replica of each controller.
 A manager that would have lost its Lease then does no work until it would have it back. It keeps
@@ -23,7 +27,7 @@ from wavetank.model.client.election_state import (
     RENEW_DEADLINE,
     RETRY_PERIOD,
 )
-from wavetank.model.client.process import Process, WatchBackOff, enqueue
+from wavetank.model.client.process import Process, WatchBackOff, WatchRetries, enqueue
 from wavetank.model.cluster.api_client import API_CLIENT_PREFIX
 from wavetank.model.cluster.cluster import CLIENTS_PROCESS, KUBECTL, ControlPlane
 from wavetank.model.cluster.controller_registry import (
@@ -45,6 +49,9 @@ from wavetank.model.services.proxy import KUBE_PROXY_PREFIX
 FIRST_WAIT_SECONDS = 1.2
 LONGEST_WAIT_SECONDS = 45
 """``NewReflectorWithOptions`` doubles 0.8 s up to 30 s, and its jitter adds a half on average."""
+
+RESET_SECONDS = 120
+"""The reflector's ``defaultBackoffReset``."""
 
 HANDSHAKE_TIMEOUT_SECONDS = 10
 """The least time for which an attempt hangs in a partition (client-go, ``transport/cache.go``)."""
@@ -83,7 +90,8 @@ def _after_outage(
     registry: ControllerRegistry, process: Process, since: Moment, end: Moment
 ) -> WatchBackOff | None:
     component = component_name_of(process.name)
-    wait = _current_wait(end - since)
+    earlier = process.watch_retries.seconds if process.watch_retries else 0
+    wait = _current_wait(earlier + end - since)
     if process.candidacy is not None and not process.candidacy.leads:
         # A controller manager starts its informers only as the leader, and a scheduler at once.
         return WatchBackOff(since, end + round(wait / 2)) if component == SCHEDULER.name else None
@@ -91,7 +99,8 @@ def _after_outage(
     if not is_manager or end - since < RENEW_DEADLINE:
         # The restarted API server rejects the old resourceVersion, so the next wait follows.
         seconds = round(wait / 2 + min(2 * wait, LONGEST_WAIT_SECONDS))
-        if process.candidacy is None or process.candidacy.renew_deadline <= RENEW_DEADLINE:
+        candidacy = process.candidacy
+        if not earlier and (candidacy is None or candidacy.renew_deadline <= RENEW_DEADLINE):
             seconds = min(seconds, TAKEOVER_SECONDS)  # a longer outage would end in a takeover
         return WatchBackOff(since, end + seconds)
     seconds = TAKEOVER_SECONDS
@@ -100,6 +109,35 @@ def _after_outage(
         # The slowest of them has about a whole wait left.
         seconds += round(_current_wait(end - since - RENEW_DEADLINE))
     return WatchBackOff(since, end + seconds, has_lost_lease=True)
+
+
+def _without_back_off(process: Process) -> Process:
+    """Return a process whose back-off has ended, with what its informers remember of an outage."""
+    back_off = process.watch_back_off
+    if back_off is None:
+        return process
+    process = evolve(process, watch_back_off=None)
+    if process.name.startswith(_UNAFFECTED_PREFIXES):
+        return process
+    if back_off.has_lost_lease:  # a real manager has restarted
+        return evolve(process, watch_retries=None)
+    earlier = process.watch_retries or WatchRetries(back_off.since, 0)
+    resets, phase = divmod(back_off.due - earlier.since, RESET_SECONDS)
+    if resets:
+        retries = WatchRetries(back_off.due - phase, phase)
+    else:
+        retries = evolve(earlier, seconds=earlier.seconds + back_off.due - back_off.since)
+    return evolve(process, watch_retries=retries)
+
+
+def _without_past_back_offs(process: Process, now: Moment) -> Process:
+    """Return a process that can watch, less the back-off that has ended or is due for a reset."""
+    if process.watch_back_off and process.watch_back_off.due > now:
+        return process
+    process = _without_back_off(process)
+    if process.watch_retries and now - process.watch_retries.since > RESET_SECONDS:
+        return evolve(process, watch_retries=None)
+    return process
 
 
 def _processes_on(node: NodeName) -> tuple[ProcessName, ...]:
@@ -131,17 +169,21 @@ def extend_watch_back_offs(
     end = plane.clock + seconds
     for name, process in plane.processes.items():
         old = process.watch_back_off
-        if not (old or has_outage or plane.cut) or not process.up or plane.is_real(name):
+        is_affected = old or process.watch_retries or has_outage or plane.cut
+        if not is_affected or not process.up or plane.is_real(name):
             continue
+        new = process if old else _without_past_back_offs(process, plane.clock)
         since = old.since if old else plane.clock
         if _is_partitioned(plane, name):
-            new = _after_partition(since, end) if seconds else old
+            if seconds:
+                new = evolve(new, watch_back_off=_after_partition(since, end))
         elif _is_refused(plane, name) and plane.watched_by(registry[name]):
-            new = _after_outage(registry, process, since, end) if seconds else old
+            if seconds:
+                new = evolve(new, watch_back_off=_after_outage(registry, new, since, end))
         else:
-            new = old if old and old.due > plane.clock else None
-        if new != old:
-            plane = with_process(plane, evolve(process, watch_back_off=new))
+            new = _without_past_back_offs(new, plane.clock)
+        if new is not process:
+            plane = with_process(plane, new)
     return plane
 
 
@@ -176,7 +218,7 @@ def end_watch_back_off(
     queue = process.queue
     if name.startswith(KUBELET_PREFIX):
         queue = enqueue((HEARTBEAT_QUEUE_KEY,), queue)
-    return with_process(plane, evolve(process, queue=queue, watch_back_off=None))
+    return with_process(plane, evolve(_without_back_off(process), queue=queue))
 
 
 def seconds_until_relist(plane: ControlPlane, name: ProcessName) -> int:

@@ -14,10 +14,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from attrs import field
+
 from wavetank.model.api.pod import Pod, restart_policy_of
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.container import IMAGE_CHANGED, IN_POST_START_HOOK, ContainerRun
-from wavetank.model.semantic_types import Moment, ObjectKey, Revision, Uid
+from wavetank.model.semantic_types import Moment, ObjectKey, Revision, Since, Uid
 from wavetank.model.values import frozen
 
 INITIAL_BACKOFF_SECONDS = 10
@@ -56,6 +58,7 @@ class DelayedChange:
     - ``previous``, ``previous_keys``: the object's revision and keys before it; 0 if it was absent.
     - ``pod``: the pod's UID.
     - ``due``: when it arrives, on the node's clock. None if the object was immutable.
+    - ``awaits_retry``: the volume's refresh is in back-off, so no earlier sync sees it either.
     """
 
     source: str
@@ -64,6 +67,7 @@ class DelayedChange:
     previous_keys: tuple[str, ...] = ()
     pod: Uid = Uid("")
     due: Moment | None = None
+    awaits_retry: bool = False
 
 
 @frozen
@@ -77,6 +81,7 @@ class KubeletMemory:
     - ``unreported``: the keys of other pods whose latest sync could not store their status.
     - ``must_register``: whether its Node was missing at startup, and it has not yet created it.
     - ``delayed``: the changes of mounted objects that are on their way to pods, oldest first.
+    - ``frozen_since``: by a pod's UID and a volume's name, since when that has lacked a source.
     """
 
     back_offs: BackOffs = FrozenMap()
@@ -86,6 +91,9 @@ class KubeletMemory:
     unreported: tuple[ObjectKey, ...] = ()
     must_register: bool = False
     delayed: tuple[DelayedChange, ...] = ()
+    frozen_since: FrozenMap[Uid, FrozenMap[str, Since]] = field(
+        default=FrozenMap(), metadata={"digest": False}
+    )
 
 
 def _backoff_delay(back_off: BackOff | None, finished_at: int) -> int:

@@ -336,7 +336,7 @@ def sync_running_pod(
         unseen = yield from unseen_changes(pod, sandbox, revision, now)
         waits += (MAX_REFRESH_SECONDS, *(each.due - now for each in unseen if each.due))
         refreshed = (
-            (yield from refresh_volumes(pod, sandbox, unseen))
+            (yield from refresh_volumes(pod, sandbox, now, unseen))
             if has_started_container(sandbox)
             else sandbox
         )

@@ -24,7 +24,7 @@ from wavetank.model.machines.commands import InspectMachine, UpdateSandbox
 from wavetank.model.machines.environment import ConfigMapData, SecretKeys
 from wavetank.model.machines.machine import Machine, Sandbox
 from wavetank.model.program import Program
-from wavetank.model.semantic_types import Revision
+from wavetank.model.semantic_types import Revision, Uid
 from wavetank.model.values import frozen
 
 SYNC_FREQUENCY_SECONDS = 60
@@ -199,12 +199,12 @@ def unseen_changes(
         each
         for each in delayed
         if each.pod == sandbox.uid and sandbox.mounted.get(each.source, 0) < each.revision
-        if each.due is None or (revision < each.revision and not is_starting)
+        if each.due is None or each.awaits_retry or (revision < each.revision and not is_starting)
     ]
 
 
 def refresh_volumes(
-    pod: Pod, sandbox: Sandbox, unseen: Sequence[DelayedChange] = ()
+    pod: Pod, sandbox: Sandbox, now: int, unseen: Sequence[DelayedChange] = ()
 ) -> Program[Effect, Any, Sandbox | None]:
     """Refresh each of the pod's volumes whole, or not at all. None if the pod is gone.
 
@@ -213,6 +213,7 @@ def refresh_volumes(
     """
     machine: Machine = yield InspectMachine()
     written: FrozenMap[str, ResourceVersions] = FrozenMap()
+    frozen_volumes = []
     for volume in mounted_volumes(pod, that_follow=True):
         references = list(references_of_volume(pod, volume))
         found: ResolvedReferences = yield from resolve_references(references, machine.granted)
@@ -221,12 +222,28 @@ def refresh_volumes(
         versions = _versions_before(unseen, references, found.versions)
         if not found.missing and versions is not None:
             written = written.set(volume["name"], versions)
+        else:
+            frozen_volumes.append(volume["name"])
     machine_after: Machine = yield InspectMachine()
     current = machine_after.pods.get(sandbox.uid)
     if current is not None:
         current = _with_written_volumes(pod, current, written)
         yield UpdateSandbox(current)
+        yield from _remember_frozen_volumes(machine_after, sandbox.uid, frozen_volumes, now)
     return current
+
+
+def _remember_frozen_volumes(
+    machine: Machine, uid: Uid, names: list[str], now: int
+) -> Program[Effect, Any, None]:
+    memory: KubeletMemory = yield Recall()
+    before = memory.frozen_since.get(uid, FrozenMap())
+    if set(before) == set(names):
+        return
+    kept = {k: each for k, each in memory.frozen_since.items() if k in machine.pods and k != uid}
+    if names:
+        kept[uid] = FrozenMap({name: before.get(name, now) for name in names})
+    yield Remember(evolve(memory, frozen_since=FrozenMap(kept)))
 
 
 def _versions_before(

@@ -50,6 +50,7 @@ class FailedAttempt:
     - ``backoff``, ``until``: the length of its backoff in seconds, and when that ends.
     - ``is_error``: it failed after a node was selected, and is retried without waiting for an
       event.
+    - ``had_no_nodes``: the cluster had no node. Upstream retries that like an error.
     """
 
     uid: Uid
@@ -57,6 +58,7 @@ class FailedAttempt:
     backoff: int
     until: Moment
     is_error: bool = False
+    had_no_nodes: bool = False
 
 
 @frozen

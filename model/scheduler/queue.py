@@ -79,6 +79,26 @@ def record_scheduling_failure(
     return evolve(memory, failed=memory.failed.set(key, failed))
 
 
+def record_missing_nodes(memory: SchedulerMemory, pod: Pod, now: int) -> SchedulerMemory:
+    """Record that the cluster has no node for the pod, or has had none until now.
+
+    No plugin rejects the pod then (``ErrNoNodesAvailable``), so upstream retries it after each
+    backoff. The model leaves out those attempts, and computes when the next one would be.
+    """
+    config = memory.config or DEFAULT_SCHEDULER_CONFIG
+    seconds = config.pod_initial_backoff_seconds
+    until = now + seconds
+    before = memory.failed.get(key_of(pod))
+    if before is not None and before.had_no_nodes:
+        seconds = before.backoff
+        until = before.until
+        while until < now:
+            seconds = min(2 * seconds, config.pod_max_backoff_seconds)
+            until += seconds
+    failed = FailedAttempt(pod.metadata.uid, (), seconds, until, had_no_nodes=True)
+    return evolve(memory, failed=memory.failed.set(key_of(pod), failed))
+
+
 def remaining_backoff_seconds(memory: SchedulerMemory, key: str, now: int) -> int:
     """Return the seconds left of the pod's backoff."""
     failed = memory.failed.get(key)

@@ -96,7 +96,29 @@ def test_a_restored_key_releases_its_projected_volume_late(start):
     change(cluster, duty="second")
     cluster.run_for(150)
     change(cluster, "trust", authority="new")
-    assert delay(cluster) == 90
+    assert delay(cluster) == 122
+
+
+@pytest.mark.parametrize(("seconds", "wait"), [(100, 90), (130, 122), (1000, 122)])
+def test_a_restored_key_waits_for_the_back_off_of_the_mount(start, seconds, wait):
+    cluster = start(*SOURCES, web())
+    change(cluster, "trust", authority=None)
+    cluster.run_for(seconds)
+    change(cluster, "trust", authority="new")
+    assert delay(cluster, "trust") == wait
+    change(cluster, "trust", authority="newer")
+    assert delay(cluster, "trust") == 90
+
+
+def test_a_pod_update_does_not_end_the_back_off_of_a_mount(start):
+    cluster = start(*SOURCES, web())
+    change(cluster, "trust", authority=None)
+    cluster.run_for(300)
+    change(cluster, "trust", authority="new")
+    for pod in cluster.state.pods_of("web"):
+        annotated = {"metadata": {"annotations": {"sync": "now"}}}
+        assert cluster.kubectl.patch(f"pod/{pod.metadata.name}", annotated)
+    assert delay(cluster, "trust") == 122
 
 
 def test_a_key_that_is_removed_later_can_freeze_an_earlier_change(start):

@@ -58,6 +58,21 @@ def test_the_back_off_grows_with_the_outage(scaled_after, fault, seconds, recove
     assert cluster.state.clock - healed_at == recovery
 
 
+@pytest.mark.parametrize(
+    ("first", "pause", "recovery"), [(5, 30, 48), (5, 110, 48), (5, 120, 12), (20, 40, 12)]
+)
+def test_a_second_outage_continues_the_back_off(scaled_after, first, pause, recovery):
+    cluster = scaled_after(OUTAGE, first)
+    cluster.run_for(pause)
+    assert cluster.inject(*OUTAGE)
+    cluster.run_for(5)
+    assert cluster.heal()
+    healed_at = cluster.state.clock
+    assert cluster.kubectl.scale("web", 3)
+    assert cluster.run_until(lambda state: len(state.ready_pods("web")) == 3, within=100)
+    assert cluster.state.clock - healed_at == recovery
+
+
 def test_converge_waits_for_the_back_off_and_no_node_is_lost_meanwhile(scaled_after):
     cluster = scaled_after(OUTAGE, 100)
     assert not cluster.run_until(lambda state: not state.ready_pods("web"), within=30)

@@ -334,8 +334,8 @@ def kubelet_sync_refreshes_mounted_config(
 ) -> Iterator[str]:
     """Each sync of a running pod brings its ConfigMap and Secret volumes up to date.
 
-    A change that is newer than the pod may wait until it is due, and that of an immutable object
-    never is.
+    A change that is newer than the pod, or of a volume in back-off, may wait until it is due. That
+    of an immutable object never is.
     """
     for sync in () if outdated else completed_pod_syncs(after, observed, look):
         if sync.sandbox is not None:
@@ -345,6 +345,7 @@ def kubelet_sync_refreshes_mounted_config(
                 each.source
                 for each in after.processes[ProcessName(KUBELET_PREFIX + node)].memory.delayed
                 if each.pod == sync.sandbox.uid
-                if each.due is None or (sync.now < each.due and revision < each.revision)
+                if each.due is None or sync.now < each.due
+                if each.due is None or each.awaits_retry or revision < each.revision
             }
             yield from find_stale_mounts(after, node, sync.pod, sync.sandbox, delayed)

@@ -28,6 +28,7 @@ from wavetank.invariants.reference.scheduler.requeueing import (
     waiting_for_the_flush,
 )
 from wavetank.invariants.topics import Only
+from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Bind, Get
 from wavetank.model.client.observed import (
@@ -41,6 +42,9 @@ from wavetank.model.client.process import Process
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.interface import Action
 from wavetank.model.scheduler.scheduler import SCHEDULER
+
+MAX_BACKOFF = 10
+"""The default of ``podMaxBackoffSeconds``."""
 
 FLUSH_INTERVAL = 300
 """The longest wait of an unschedulable pod, in seconds (``podMaxInUnschedulablePodsDuration``)."""
@@ -62,9 +66,21 @@ def _schedulable_pod(event: ReconcileBegan, key: Any) -> Pod | None:
     )
 
 
+def _next_retry(event: ReconcileBegan, until: int, backoff: int) -> int:
+    """Return the next attempt of a pod that has been retried after each backoff since ``until``."""
+    config = event.memory.config
+    longest = config.pod_max_backoff_seconds if config else MAX_BACKOFF
+    while until < event.view.now:
+        backoff = min(2 * backoff, longest)
+        until += backoff
+    return until
+
+
 def _waits_for_backoff_or_victims(event: ReconcileBegan, pod: Pod, process: Process) -> bool:
     """Return whether the pod waits for its backoff, or for the requests of its preemption."""
     memory, failed = event.memory, event.memory.failed.get(event.key)
+    if failed and failed.had_no_nodes and event.view.list(Node):
+        return _next_retry(event, failed.until, failed.backoff) > event.view.now
     if (
         failed
         and failed.until > event.view.now

@@ -167,8 +167,8 @@ def test_the_next_status_report_repairs_a_taint_whose_update_was_dropped():
             "unschedulable" in each.key for each in run.state.object("Node", "n1").spec.taints
         )
 
-    assert is_tainted_after(f"{SCRIPTS['H20']}; wait 290")
-    assert not is_tainted_after("wait 20")
+    assert is_tainted_after(f"{SCRIPTS['H20']}; wait 29")
+    assert not is_tainted_after("wait 2")
     assert not run.findings
 
 

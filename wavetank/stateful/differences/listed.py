@@ -191,13 +191,6 @@ EARLY = (
         "pkg/scheduler/framework/runtime",
     ),
     Difference(
-        "first-node",
-        "Adds a node to a cluster that has pending pods and no nodes",
-        "Schedules the pods at once",
-        "Backs off for up to 10 s",
-        "pkg/scheduler/schedule_one.go",
-    ),
-    Difference(
         "job-keeps-deleted-pod",
         "Deletes one pod of a Job that has other ready pods",
         "Removes the pod when it has stopped",
@@ -210,22 +203,6 @@ EARLY = (
         "Removes the definition with its last object",
         "Backs off, after polling every 5 s at first",
         "k8s.io/apiextensions-apiserver/pkg/controller/finalizer",
-    ),
-    Difference(
-        "watch-back-off-reset",
-        "Has two outages of the API server within two minutes, or one that lasts longer",
-        "Begins each outage with the shortest [back-off](reference/control-plane.md"
-        "#the-back-off-of-watches), and never resets it during one",
-        "Resets the back-off every two minutes in 1.36, and before that after two minutes without "
-        "a retry. A second outage can therefore end later, and in 1.36 a long one sooner.",
-        "k8s.io/client-go/tools/cache/reflector.go",
-    ),
-    Difference(
-        "frozen-volume-back-off",
-        "Restores a key or an object that a running pod's volume lacked",
-        "Refreshes the volume within 90 s",
-        "Retries the mount with a back-off of up to 122 s",
-        "pkg/volume/util/nestedpendingoperations",
     ),
 )
 """These only make the model recover earlier, so they can make a missed deadline pass."""

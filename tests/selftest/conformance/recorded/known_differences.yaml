@@ -317,11 +317,6 @@
   harmless: The next pod waits only for the response to one request.
   recordings:
     scenes_1.34: {"scheduler: the room of a deleted pod": [2]}
-- kubernetes: Backs off as after an error if there are no nodes.
-  model: Retries when a node appears.
-  listed: first-node
-  recordings:
-    scenes_1.34: {"scheduler: no nodes": [2]}
 - kubernetes: Ignores a nominated pod's anti-affinity.
   model: Respects it.
   listed: nominated-anti-affinity
