@@ -9,6 +9,9 @@ Pod object deleted, only when no container is running.
 Under ``KubeConfig.precise_kubelet``, every container has two seconds between SIGTERM and SIGKILL
 (``killContainer``), sidecars that are still waiting are signalled when the grace period ends, and a
 pod whose object is removed has a grace period of one second.
+
+A second deletion, even a forced one, does not shorten a stop that has begun: ``SyncTerminatingPod``
+(pkg/kubelet/kubelet.go) ignores the cancellation of its context (kubernetes/kubernetes#83916).
 """
 
 from __future__ import annotations
@@ -50,7 +53,7 @@ from wavetank.model.machines.commands import (
 )
 from wavetank.model.machines.container import ContainerRun
 from wavetank.model.machines.container_timeline import MIN_GRACE_PERIOD_SECONDS
-from wavetank.model.machines.machine import Machine, Sandbox
+from wavetank.model.machines.machine import DeletionGrace, Machine, Sandbox
 from wavetank.model.program import Program
 
 REMOVED_POD_GRACE_SECONDS = 1
@@ -60,6 +63,10 @@ REMOVED_POD_GRACE_SECONDS = 1
 def terminate_removed_pod(sandbox: Sandbox, now: int) -> Program[Effect, Any, Reconciled | None]:
     """Stop a pod whose object is gone, as after a forced deletion."""
     uid, grace = sandbox.uid, REMOVED_POD_GRACE_SECONDS
+    if sandbox.deletion is not None and sandbox.state != "stopped":
+        if wait := (yield from _continue_removed_pods_stop(sandbox, sandbox.deletion, now)):
+            return Reconciled(wait)
+        sandbox = (yield InspectMachine()).pods[uid]
     running = [run for run in sandbox.containers if run.state == "running"]
     hook = grace if any(run.has_pre_stop for run in running) else 0
     if sandbox.is_precise and sandbox.state != "stopped" and (hook or sandbox.is_known):
@@ -75,6 +82,29 @@ def terminate_removed_pod(sandbox: Sandbox, now: int) -> Program[Effect, Any, Re
             return Reconciled(left)
     yield KillPod(uid, "the Pod object was deleted")
     return None
+
+
+def _continue_removed_pods_stop(
+    sandbox: Sandbox, deletion: DeletionGrace, now: int
+) -> Program[Effect, Any, int]:
+    """Go on with a removed pod's first grace period. Return the seconds to wait, or 0."""
+    uid = sandbox.uid
+    left = deletion.since + deletion.seconds - now
+    if left <= 0:
+        return 0
+    if sandbox.removed_at is None:
+        yield UpdateSandbox(evolve(sandbox, removed_at=now))
+    hook_left = deletion.since + deletion.hook - now
+    if not sandbox.is_known and hook_left > 0:
+        return hook_left
+    yield StopPod(uid)
+    if sandbox.is_known:
+        for _ in sandbox.containers:  # a container may stop immediately, unblocking the next
+            for run in next_containers_to_stop((yield InspectMachine()).pods[uid]):
+                if run.signalled_at is None:
+                    hook = max(hook_left, 0) if run.has_pre_stop else 0
+                    yield StopContainer(uid, run.name, hook, left, now)
+    return 0 if (yield InspectMachine()).pods[uid].state == "stopped" else left
 
 
 def terminate_deleted_pod(
@@ -97,6 +127,13 @@ def terminate_deleted_pod(
         if sandbox.is_shut_down and sandbox.stops_since is not None:  # it was stopping already
             since = sandbox.stops_since
             grace = undeleted_grace_seconds(pod, sandbox)
+        elif sandbox.deletion is not None:
+            since = sandbox.deletion.since
+            grace = sandbox.deletion.seconds
+        else:
+            hook = min(max_pre_stop_seconds(pod, sandbox), grace)
+            sandbox = evolve(sandbox, deletion=DeletionGrace(since, grace, hook))
+            yield UpdateSandbox(sandbox)
         stopped = yield from advance_pod_shutdown(pod, sandbox, since, grace, view.now)
         if isinstance(stopped, Reconciled):
             return stopped

@@ -50,7 +50,7 @@ class FailedAttempt:
     - ``backoff``, ``until``: the length of its backoff in seconds, and when that ends.
     - ``is_error``: it failed after a node was selected, and is retried without waiting for an
       event.
-    - ``had_no_nodes``: the cluster had no node. Upstream retries that like an error.
+    - ``had_no_nodes``: the cluster had no node. The first one does not end its backoff.
     """
 
     uid: Uid

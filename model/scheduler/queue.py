@@ -18,6 +18,7 @@ from collections.abc import Hashable, Mapping, Sequence
 from functools import lru_cache
 
 from wavetank.model.api.meta import is_deleting, key_of
+from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.apiserver.watch_cache import CachedObject
 from wavetank.model.client.controller import WatchEvent
@@ -64,7 +65,13 @@ def is_gated(profile: Profile, pod: Pod) -> bool:
 
 
 def record_scheduling_failure(
-    memory: SchedulerMemory, pod: Pod, now: int, plugins: tuple[str, ...], *, is_error: bool = False
+    memory: SchedulerMemory,
+    pod: Pod,
+    now: int,
+    plugins: tuple[str, ...],
+    *,
+    is_error: bool = False,
+    had_no_nodes: bool = False,
 ) -> SchedulerMemory:
     """Record that these plugins rejected the pod or hit an error, and start its backoff.
 
@@ -75,34 +82,35 @@ def record_scheduling_failure(
     seconds = config.pod_initial_backoff_seconds
     if before is not None and before.is_error == is_error:
         seconds = min(2 * before.backoff, config.pod_max_backoff_seconds)
-    failed = FailedAttempt(pod.metadata.uid, plugins, seconds, now + seconds, is_error)
+    failed = FailedAttempt(
+        pod.metadata.uid, plugins, seconds, now + seconds, is_error, had_no_nodes
+    )
     return evolve(memory, failed=memory.failed.set(key, failed))
-
-
-def record_missing_nodes(memory: SchedulerMemory, pod: Pod, now: int) -> SchedulerMemory:
-    """Record that the cluster has no node for the pod, or has had none until now.
-
-    No plugin rejects the pod then (``ErrNoNodesAvailable``), so upstream retries it after each
-    backoff. The model leaves out those attempts, and computes when the next one would be.
-    """
-    config = memory.config or DEFAULT_SCHEDULER_CONFIG
-    seconds = config.pod_initial_backoff_seconds
-    until = now + seconds
-    before = memory.failed.get(key_of(pod))
-    if before is not None and before.had_no_nodes:
-        seconds = before.backoff
-        until = before.until
-        while until < now:
-            seconds = min(2 * seconds, config.pod_max_backoff_seconds)
-            until += seconds
-    failed = FailedAttempt(pod.metadata.uid, (), seconds, until, had_no_nodes=True)
-    return evolve(memory, failed=memory.failed.set(key_of(pod), failed))
 
 
 def remaining_backoff_seconds(memory: SchedulerMemory, key: str, now: int) -> int:
     """Return the seconds left of the pod's backoff."""
     failed = memory.failed.get(key)
     return 0 if failed is None else max(0, min(failed.until - now, failed.backoff))
+
+
+def seconds_until_retry_after_first_node(memory: SchedulerMemory, view: View, key: str) -> int:
+    """Return how long a pod that has found no node at all waits, now that there is one.
+
+    No plugin has rejected it (``ErrNoNodesAvailable``), so upstream retries it after each backoff,
+    and no event cuts that short. The model leaves out the attempts before the first node.
+    """
+    failed = memory.failed.get(key)
+    if failed is None or not failed.had_no_nodes or not (nodes := view.list(Node)):
+        return 0
+    config = memory.config or DEFAULT_SCHEDULER_CONFIG
+    first_node_at = min(view.now, *(each.metadata.creation_timestamp for each in nodes))
+    backoff = failed.backoff
+    retry_at = failed.until
+    while retry_at < first_node_at:
+        backoff = min(2 * backoff, config.pod_max_backoff_seconds)
+        retry_at += backoff
+    return max(0, min(retry_at - view.now, backoff))
 
 
 def pop_next_pod(memory: SchedulerMemory, view: View, keys: Sequence[Hashable]) -> Hashable:

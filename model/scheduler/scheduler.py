@@ -11,7 +11,6 @@ from typing import Any
 
 from wavetank.model.api.devices import DRA_KINDS
 from wavetank.model.api.meta import key_of
-from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.client.controller import Controller
 from wavetank.model.client.effects import (
@@ -72,14 +71,11 @@ def schedule_one(view: View, key: str) -> Reconciling:
         return Reconciled(
             queue.MAX_UNSCHEDULABLE_SECONDS, "waiting for the preemption victims to be deleted"
         )
-    if key in memory.failed and memory.failed[key].had_no_nodes and view.list(Node):
-        memory = queue.record_missing_nodes(memory, pod, view.now)
-        failed = evolve(memory.failed[key], is_error=True, had_no_nodes=False)
-        memory = evolve(memory, failed=memory.failed.set(key, failed))
-        yield Remember(memory)
     backoff = queue.remaining_backoff_seconds(memory, key, view.now)
     if backoff and (memory.failed[key].is_error or profile.is_1_20):
         return Reconciled(backoff, "in backoff")
+    if wait := queue.seconds_until_retry_after_first_node(memory, view, key):
+        return Reconciled(wait, "in backoff")
     return (yield from _scheduling_cycle(view, memory, profile, pod))
 
 
@@ -102,10 +98,11 @@ def _scheduling_cycle(
         memory = evolve(memory, next_node=(first + decision.looked_at) % len(nodes))
     if decision.node:
         return (yield from assume_and_reserve(view, memory, profile, pod, decision.node))
-    if nodes:
-        yield Remember(queue.record_scheduling_failure(memory, pod, view.now, decision.plugins))
-    else:
-        yield Remember(queue.record_missing_nodes(memory, pod, view.now))
+    yield Remember(
+        queue.record_scheduling_failure(
+            memory, pod, view.now, decision.plugins, had_no_nodes=not nodes
+        )
+    )
     outcome = ""
     if profile.preempts:
         outcome = yield from try_preemption(view, pod, snapshot, nominated, profile)

@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from wavetank.invariants.invariant import eventually, transition
 from wavetank.invariants.kube.oracle.containers import (
     MIRROR_ANNOTATION,
+    first_grace_period_end,
     is_static_pod,
     must_stop_pod,
     policy_for_exit,
@@ -172,7 +173,8 @@ def deleted_pods_finish_terminating(plane: ControlPlane) -> Iterator[str]:
         meta, machine = pod.metadata, plane.machines.get(pod.spec.node_name)
         if meta.deletion_timestamp is None or machine is None or stays_off(plane, machine.name):
             continue
-        if plane.clock <= meta.deletion_timestamp + SECONDS_PER_ROUND:
+        ends = max(meta.deletion_timestamp, first_grace_period_end(machine.pods.get(meta.uid)))
+        if plane.clock <= ends + SECONDS_PER_ROUND:
             continue
         if not meta.finalizers:
             yield stuck(pod, f"pod {key_of(pod)} is still Terminating after its grace period")

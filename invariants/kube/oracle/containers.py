@@ -138,7 +138,15 @@ def grace_period(pod: Pod, sandbox: Sandbox | None = None) -> int:
     if sandbox is not None and sandbox.is_shut_down:
         return min(pod.spec.termination_grace_period_seconds, NODE_SHUTDOWN_GRACE)
     requested = pod.metadata.deletion_grace_period_seconds
+    if requested is not None and sandbox is not None and sandbox.deletion is not None:
+        return sandbox.deletion.seconds  # a later deletion does not shorten it
     return pod.spec.termination_grace_period_seconds if requested is None else requested
+
+
+def first_grace_period_end(sandbox: Sandbox | None) -> int:
+    """Return the end of the grace period with which a deleted pod began to stop, or else 0."""
+    deletion = None if sandbox is None else sandbox.deletion
+    return 0 if deletion is None else deletion.since + deletion.seconds
 
 
 def longest_pre_stop(pod: Pod, sandbox: Sandbox) -> int:
@@ -165,6 +173,8 @@ def must_stop_pod(pod: Pod, sandbox: Sandbox, now: int) -> bool:
 def termination_start(pod: Pod, sandbox: Sandbox) -> int | None:
     """Return when the pod's grace period began, or None if it has no reason to stop."""
     if pod.metadata.deletion_timestamp is not None and not sandbox.is_shut_down:
+        if sandbox.deletion is not None:
+            return sandbox.deletion.since
         return pod.metadata.deletion_timestamp - grace_period(pod)
     since = sandbox.stops_since
     return since if since is not None and must_stop_pod(pod, sandbox, since) else None

@@ -75,10 +75,19 @@ def rounds_to_converge(plane: ControlPlane) -> int:
         BASE_ROUNDS
         + min(max(durations, default=0), MAX_ROLLOUT_ROUNDS)
         + _rounds_for_slow_terminations(plane)
+        + _rounds_for_removed_pods(plane)
         + _rounds_for_forced_detaches(plane)
         + (plane.config.endpoint_lag or 0) // SECONDS_PER_ROUND
         + rounds_for_slow_containers(plane)
     )
+
+
+def _rounds_for_removed_pods(plane: ControlPlane) -> int:
+    """Return the rounds for pods that were force-deleted while they stopped to use their time."""
+    sandboxes = (each for machine in plane.machines.values() for each in machine.pods.values())
+    removed = (each for each in sandboxes if each.removed_at is not None)
+    seconds = max((each.deletion.seconds for each in removed if each.deletion), default=0)
+    return seconds // SECONDS_PER_ROUND
 
 
 def _rounds_for_forced_detaches(plane: ControlPlane) -> int:

@@ -14,6 +14,7 @@ from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.containers import (
     MIN_GRACE_AFTER_HOOK,
     MIRROR_ANNOTATION,
+    first_grace_period_end,
     grace_period,
     is_static_pod,
     longest_pre_stop,
@@ -132,10 +133,14 @@ def _is_at_rest(
 
 
 def _is_stopping_after_removal(sandbox: Sandbox, next_sync: int | None) -> bool:
-    """Return whether a removed pod is synced after a second for its hook and two for SIGTERM."""
+    """Return whether a removed pod is synced after a second for its hook and two for SIGTERM.
+
+    One that was stopping already has the rest of its grace period.
+    """
     if sandbox.removed_at is None or next_sync is None:
         return False
-    return next_sync <= sandbox.removed_at + 1 + MIN_GRACE_AFTER_HOOK
+    usual = sandbox.removed_at + 1 + MIN_GRACE_AFTER_HOOK
+    return next_sync <= max(usual, first_grace_period_end(sandbox))
 
 
 def _find_pod_errors(

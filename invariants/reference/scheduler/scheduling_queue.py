@@ -67,10 +67,11 @@ def _schedulable_pod(event: ReconcileBegan, key: Any) -> Pod | None:
 
 
 def _next_retry(event: ReconcileBegan, until: int, backoff: int) -> int:
-    """Return the next attempt of a pod that has been retried after each backoff since ``until``."""
+    """Return the next attempt of a pod that was retried after each backoff until a node came."""
+    first_node_at = min(each.metadata.creation_timestamp for each in event.view.list(Node))
     config = event.memory.config
     longest = config.pod_max_backoff_seconds if config else MAX_BACKOFF
-    while until < event.view.now:
+    while until < min(first_node_at, event.view.now):
         backoff = min(2 * backoff, longest)
         until += backoff
     return until

@@ -28,13 +28,6 @@ LISTED = (
         "pkg/kubelet/kubelet.go",
     ),
     Difference(
-        "shortened-grace-period",
-        "Shortens the grace period of a terminating pod",
-        "Kills the containers sooner",
-        "May let them run for the first grace period",
-        "kubernetes/kubernetes#113717",
-    ),
-    Difference(
         "relabelled-revision",
         "Relabels a StatefulSet's ControllerRevision",
         "Removes the revision's owner reference if the selector no longer matches",

@@ -188,7 +188,7 @@ stop-at-once: {seconds: 20, driven: true, 0: {one: {}, two: {}}, 8: {delete Pod 
 stop-slowly: {seconds: 28, driven: true, 0: {one: {main: *slow}}, 8: {delete Pod one}}
 stop-deaf: {seconds: 32, driven: true, 0: {one: {terminationGracePeriodSeconds: 12, main: *deaf}}, 8: {delete Pod one}}
 stop-own-grace: {seconds: 30, driven: true, 0: {one: {main: *deaf}}, 8: {delete Pod one: {gracePeriodSeconds: 10}}}
-stop-sooner: {differs: {in: [one], why: "1.34 does not shorten a stop that has begun, against its documentation"}, seconds: 50, 0: {one: {main: *deaf}}, 8: {delete Pod one}, 10: {delete Pod one: {gracePeriodSeconds: 10}}}
+stop-sooner: {seconds: 50, 0: {one: {main: *deaf}}, 8: {delete Pod one}, 10: {delete Pod one: {gracePeriodSeconds: 10}}}
 stop-by-force: {seconds: 20, driven: true, 0: {one: {}}, 8: {delete Pod one: {gracePeriodSeconds: 0}}}
 stop-by-force-deaf: {seconds: 48, 0: {one: {main: *deaf}}, 8: {delete Pod one: {gracePeriodSeconds: 0}}}
 stop-and-namesake: {seconds: 25, driven: true, 0: {one: {}}, 11: {delete Pod one: {gracePeriodSeconds: 0}, one: {containers: {other: {}}}}}
