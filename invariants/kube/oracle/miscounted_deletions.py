@@ -6,7 +6,7 @@ terminating pod, whether or not the controller is waiting for that pod.
 
 from __future__ import annotations
 
-from wavetank.invariants.ghosts import ghost
+from wavetank.invariants.ghosts import ghost, with_qualified_name
 from wavetank.invariants.kube.oracle.names import DAEMON_SET_CONTROLLER
 from wavetank.invariants.kube.oracle.public_facts import awaited_requests, last_delivered
 from wavetank.model.api.meta import controller_of, is_deleting
@@ -37,6 +37,7 @@ class DaemonPodDeletions:
         return bool(self.miscounted)
 
 
+@with_qualified_name
 @ghost(
     "kube",
     start=lambda plane: DaemonPodDeletions(),
