@@ -47,7 +47,7 @@ class DaemonPodDeletions:
 def daemon_pod_deletion_was_miscounted(
     known: DaemonPodDeletions, before: ControlPlane, seen: Answered | Notified, after: ControlPlane
 ) -> DaemonPodDeletions:
-    """The DaemonSets that were notified of one pod's deletion while they awaited that of another."""
+    """The DaemonSets that saw one pod's deletion while they awaited that of another."""
     if isinstance(seen, Notified):
         for event in seen.events:
             if event.kind == Pod.kind and (event.type == "DELETED" or is_deleting(event.obj)):
