@@ -55,7 +55,12 @@ def test_a_pod_backs_off_until_the_first_node(added_at, bound_at):
     """Its own condition causes a second attempt at once. The waits are then 2, 4, 8 and 10 s."""
     metadata = {"name": "bot", "namespace": "default"}
     pod = decode_object(manifest("Pod", "bot", metadata=metadata, spec={"containers": [MAIN]}))
-    config = KubeConfig(nodes=(), spare_nodes=(example_node("n1", "zone-a"),), objects=(pod,))
+    config = KubeConfig(
+        nodes=(),
+        spare_nodes=(example_node("n1", "zone-a"),),
+        objects=(pod,),
+        rare_user_operations=True,
+    )
     run = Run(KUBE, config, Checker.of(KUBE, invariants_for(KUBE)))
     player = ScenarioPlayer(run, GeneratedCluster(config, {}))
     player.play("settle")

@@ -16,7 +16,7 @@ def _has_pending_requeue(plane: ControlPlane, process: Process) -> bool:
     The timeout of expectations that have since been fulfilled does not count.
     """
     if process.name == SCHEDULER.name:  # the periodic flush does not count
-        return any(each.is_error for each in process.memory.failed.values())
+        return any(each.is_error or each.had_no_nodes for each in process.memory.failed.values())
     memory: Any = process.memory
     if process.name in ("replicaset-controller", "daemonset-controller", "job-controller") and any(
         not getattr(each, "fulfilled", True) for each in memory.values()
