@@ -28,26 +28,11 @@ LISTED = (
         "pkg/kubelet/kubelet.go",
     ),
     Difference(
-        "shortened-grace-period",
-        "Shortens the grace period of a terminating pod",
-        "Kills the containers sooner",
-        "May let them run for the first grace period",
-        "kubernetes/kubernetes#113717",
-    ),
-    Difference(
         "relabelled-revision",
         "Relabels a StatefulSet's ControllerRevision",
         "Removes the revision's owner reference if the selector no longer matches",
         "Keeps the owner reference",
         "pkg/controller/statefulset",
-    ),
-    Difference(
-        "daemonset-counts-deletions",
-        "Rolls out a DaemonSet that has adopted a pod",
-        "Respects `maxUnavailable`, unless you set `daemonset-counts-deletions` in "
-        "`KubeConfig.flags`",
-        "Can count a pod's deletion twice, and exceed `maxUnavailable` ([D22](reference/bugs.md))",
-        "pkg/controller/daemon",
     ),
     Difference(
         "all-nodes-unreachable",
@@ -155,15 +140,6 @@ LISTED = (
 
 EARLY = (
     Difference(
-        "crash-loop-jitter",
-        "Has a pod that becomes ready after `CrashLoopBackOff`",
-        "Restarts the container when its back-off ends",
-        "Restarts the container at the kubelet's next sync of the pod, several seconds later. "
-        "The jitter is up to 15 s in 1.34, and later up to half of the last wait, but at most "
-        "30 s.",
-        "pkg/kubelet/pod_workers.go",
-    ),
-    Difference(
         "statefulset-min-ready",
         "Has a StatefulSet pod that becomes available, with `minReadySeconds` above 5",
         "Counts the pod as available after exactly `minReadySeconds`",
@@ -194,13 +170,6 @@ EARLY = (
         "k8s.io/client-go/util/workqueue",
     ),
     Difference(
-        "cordon-taint-retry",
-        "Has the fault `refuse_write` reject the update of a cordoned node's taint",
-        "Retries the update, unless you set `cordon-taint-skips-retry` in `KubeConfig.flags`",
-        "Waits until the Node next changes ([H20](reference/bugs.md))",
-        "pkg/controller/nodelifecycle",
-    ),
-    Difference(
         "equal-priority",
         "Frees room for only one of two pending pods with equal priority and different owners",
         "Follows the order of its queue",
@@ -215,13 +184,6 @@ EARLY = (
         "pkg/scheduler/framework/runtime",
     ),
     Difference(
-        "first-node",
-        "Adds a node to a cluster that has pending pods and no nodes",
-        "Schedules the pods at once",
-        "Backs off for up to 10 s",
-        "pkg/scheduler/schedule_one.go",
-    ),
-    Difference(
         "job-keeps-deleted-pod",
         "Deletes one pod of a Job that has other ready pods",
         "Removes the pod when it has stopped",
@@ -234,22 +196,6 @@ EARLY = (
         "Removes the definition with its last object",
         "Backs off, after polling every 5 s at first",
         "k8s.io/apiextensions-apiserver/pkg/controller/finalizer",
-    ),
-    Difference(
-        "watch-back-off-reset",
-        "Has two outages of the API server within two minutes, or one that lasts longer",
-        "Begins each outage with the shortest [back-off](reference/control-plane.md"
-        "#the-back-off-of-watches), and never resets it during one",
-        "Resets the back-off every two minutes in 1.36, and before that after two minutes without "
-        "a retry. A second outage can therefore end later, and in 1.36 a long one sooner.",
-        "k8s.io/client-go/tools/cache/reflector.go",
-    ),
-    Difference(
-        "frozen-volume-back-off",
-        "Restores a key or an object that a running pod's volume lacked",
-        "Refreshes the volume within 90 s",
-        "Retries the mount with a back-off of up to 122 s",
-        "pkg/volume/util/nestedpendingoperations",
     ),
 )
 """These only make the model recover earlier, so they can make a missed deadline pass."""
