@@ -16,6 +16,7 @@ from wavetank.model.api.codec import encode
 from wavetank.model.api.event_validation import STRICT_EVENT_API_VERSION, validate_event
 from wavetank.model.api.feature_gates import DISABLED_BY_DEFAULT
 from wavetank.model.api.job_selector import validate_new_job_selector, with_generated_selector
+from wavetank.model.api.json_mapping import ABSENT
 from wavetank.model.api.kinds import validate_object_create
 from wavetank.model.api.label_validation import validate_one_of, validate_range
 from wavetank.model.api.pod_validation import validate_sleep_actions
@@ -93,8 +94,20 @@ def validate_external_write(
             if name not in names:
                 message = f"{name} was a storage version and must remain in spec.versions"
                 yield Cause(f"status.storedVersions[{number}]", INVALID, message)
+    yield from _validate_owner_versions(old, new)
+
+
+def _validate_owner_versions(old: Any, new: Any) -> Iterator[Cause]:
+    """Models ``validateOwnerReference`` (k8s.io/apimachinery/pkg/api/validation/objectmeta.go).
+
+    An update may keep an owner that was built in Python without a version.
+    """
+    kept = () if old is None else old.metadata.owner_references
     for number, owner in enumerate(new.metadata.owner_references):
-        if owner.api_version.count("/") > 1 or owner.api_version.endswith("/"):
+        version = owner.api_version
+        is_omitted = owner.rest.get("apiVersion") is ABSENT  # every validation reports that
+        is_empty = not (version or is_omitted or owner in kept)
+        if is_empty or version.count("/") > 1 or version.endswith("/"):
             at = f"metadata.ownerReferences[{number}].apiVersion"
             yield Cause(at, INVALID, "expected an API version like v1 or apps/v1")
 

@@ -21,7 +21,7 @@ A custom controller needs only one function::
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable
+from collections.abc import Callable, Hashable, Iterable
 from typing import Any, TypeAlias
 
 from attrs import Factory, field
@@ -120,6 +120,7 @@ class Controller:
     - ``may_watch``: further kinds that it watches only if objects of them can exist. The stream
       of all kinds replaces the others.
     - ``wakes(memory, view, event)``: further keys to enqueue, based on its memory.
+    - ``timers(view, event)``: keys to enqueue later (``AddAfter``), as (time, key).
     - ``pop(memory, view, keys)``: chooses the next key; None for FIFO order.
     - ``configured(config)``: the initial memory, if that depends on the configuration.
     - ``kinds``: the kinds in ``watches``, in the same order.
@@ -146,6 +147,9 @@ class Controller:
         default=None, eq=False
     )
     configured: Callable[[Any], Hashable] | None = field(default=None, eq=False)
+    timers: Callable[[View, WatchEvent], Iterable[tuple[int, Hashable]]] | None = field(
+        default=None, eq=False
+    )
     kinds: tuple[str, ...] = field(
         init=False, repr=False, eq=False, default=Factory(_watched_kinds, takes_self=True)
     )

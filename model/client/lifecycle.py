@@ -9,7 +9,7 @@ from collections.abc import Iterable
 
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.election_state import reset_after_restart
-from wavetank.model.client.process import Process, enqueue
+from wavetank.model.client.process import Process, enqueue, with_earliest_timer
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 
@@ -24,6 +24,9 @@ def run_event_handlers(
         queue = enqueue(queue, controller.keys(view, event))
         if controller.wakes is not None:
             queue = enqueue(queue, controller.wakes(memory, view, event))
+        if controller.timers is not None:
+            for due, key in controller.timers(view, event):
+                process = with_earliest_timer(process, key, due)
     if memory is process.memory and queue is process.queue:
         return process
     return evolve(process, memory=memory, queue=queue)

@@ -42,7 +42,7 @@ def commit_store_write(
         if event.previous is None and obj.kind == Pod.kind and key_of(obj) not in pods:
             pods = (*pods, key_of(obj))
         elif obj.kind == "Node" and obj.metadata.name in plane.machines:
-            plane = _sync_machine_capacity(plane, obj)
+            plane = _sync_machine_capacity(plane, obj, is_new=event.previous is None)
         elif obj.kind in ("ConfigMap", "Secret"):
             plane = delay_change(plane, event)
         elif obj.kind in ("Namespace", "ServiceAccount"):
@@ -63,35 +63,35 @@ def _watch_nodes_for_endpoints(plane: ControlPlane) -> ControlPlane:
     return plane
 
 
-def _sync_machine_capacity(plane: ControlPlane, node: Node) -> ControlPlane:
+def _sync_machine_capacity(plane: ControlPlane, node: Node, *, is_new: bool) -> ControlPlane:
     """Give a machine the resources that its Node has gained, so that its kubelet admits pods.
 
-    The write stands for new hardware or a device plugin. Without those, a real kubelet would set
-    the amounts back (``nodestatus.MachineInfo``). The machine's ``capacity`` records the extended
-    resources that the kubelet has reported, so that it notices their next change.
+    An extended resource stands for a device plugin, and a new Node object for new hardware. The
+    kubelet resets every other amount that it has reported. The machine's ``capacity`` records the
+    extended resources that the kubelet has reported, so that it notices their next change.
     """
     machine = plane.machines[node.metadata.name]
-    allocatable = machine.node.status.allocatable
-    increased = {
-        name: size
-        for name, size in node.status.allocatable.items()
-        if size > allocatable.get(name, 0)
-    }
-    capacity = machine.node.status.capacity
+    status = machine.node.status
+    capacity = status.capacity
+    allocatable = status.allocatable
+    for name, size in node.status.allocatable.items():
+        if "/" in name:
+            if size > allocatable.get(name, 0):
+                allocatable = allocatable.set(name, size)
+        elif name not in allocatable or (is_new and size >= machine.in_use().get(name, 0)):
+            allocatable = allocatable.set(name, size)
+            if name in capacity:
+                capacity = capacity.set(name, node.status.capacity.get(name, size))
     for name in (each for each in (*capacity, *node.status.capacity) if "/" in each):
         amount = node.status.capacity.get(name)
         if amount == node.status.allocatable.get(name) != capacity.get(name):
             capacity = capacity.discard(name) if amount is None else capacity.set(name, amount)
-    for name, size in increased.items():
-        if "/" not in name and size > capacity.get(name, size):
-            capacity = capacity.set(name, size)
-    if not increased and capacity is machine.node.status.capacity:
+    if allocatable is status.allocatable and capacity is status.capacity:
         return plane
-    status = evolve(
-        machine.node.status, capacity=capacity, allocatable=allocatable.update(increased)
+    resized = evolve(
+        machine.node, status=evolve(status, capacity=capacity, allocatable=allocatable)
     )
-    grown = evolve(machine.node, status=status)
-    return evolve(plane, machines=plane.machines.set(machine.name, evolve(machine, node=grown)))
+    return evolve(plane, machines=plane.machines.set(machine.name, evolve(machine, node=resized)))
 
 
 def _is_for_service(request: Request | HttpRequest) -> bool:

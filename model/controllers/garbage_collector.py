@@ -339,6 +339,29 @@ def _items_to_enqueue(view: View, event: WatchEvent) -> Iterator[GcQueueItem]:
                 yield from _waiting_owner_by_uid(view, version, owner)
 
 
+def _dependents_of_new_kinds(
+    _memory: object, view: View, event: WatchEvent
+) -> tuple[GcQueueItem, ...]:
+    """Return the objects whose owners can be looked up now that a definition serves their kind.
+
+    Upstream retries such an object with a back-off (``restMappingError``).
+    """
+    if event.kind != CustomResourceDefinition.kind or event.type == "DELETED":
+        return ()
+    new_kinds = {names for names, _ in kinds_from_crd(event.obj)}
+    if event.old is not None:
+        new_kinds -= {names for names, _ in kinds_from_crd(event.old)}
+    if not new_kinds:
+        return ()
+    cached = (entry.obj for cache in view.caches for entry in cache.objects.values())
+    return tuple(
+        GcQueueItem(obj.kind, key_of(obj))
+        for obj in cached
+        if any((each.api_version, each.kind) in new_kinds for each in obj.metadata.owner_references)
+        and _needs_gc_processing(view, obj)
+    )
+
+
 def _waiting_owner_by_uid(
     view: View, obj: KubeObject, owner: OwnerReference
 ) -> Iterator[GcQueueItem]:
@@ -385,6 +408,7 @@ def new_garbage_collector(
         _keys_for_event,
         for_kinds=for_kinds,
         may_watch=() if ALL_KINDS_STREAM in watches else (ALL_KINDS_STREAM,),
+        wakes=_dependents_of_new_kinds,
     )
 
 

@@ -34,6 +34,7 @@ from wavetank.model.client.effects import (
 )
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
+from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.kubelet.admission import (
     admit_new_pod,
     admit_pods_on_startup,
@@ -194,7 +195,7 @@ def heartbeat(view: View, *, must_register: bool = False) -> Program[Effect, Any
     if node is None:
         return Reconciled(HEARTBEAT_SECONDS)
     updated = node if pressures is None else with_pressure_conditions(node, pressures, view.now)
-    updated = _with_extended_resources(updated, machine.node)
+    updated = _with_machine_resources(updated, machine.node)
     if machine.attaches:
         machine = yield InspectMachine()
         updated = with_volumes_in_use(
@@ -211,21 +212,32 @@ def heartbeat(view: View, *, must_register: bool = False) -> Program[Effect, Any
     return Reconciled(HEARTBEAT_SECONDS)
 
 
-def _with_extended_resources(node: Node, registered: Node) -> Node:
-    """Make ``allocatable`` follow a client's changes to the extended resources in ``capacity``.
+def _with_machine_resources(node: Node, registered: Node) -> Node:
+    """Reset the machine's own resources, and make the extended ones follow ``capacity``.
 
     Models ``MachineInfo`` (pkg/kubelet/nodestatus/setters.go).
     """
-    capacity = node.status.capacity
-    allocatable = node.status.allocatable
+    capacity = _with_measured_amounts(node.status.capacity, registered.status.capacity)
+    allocatable = _with_measured_amounts(node.status.allocatable, registered.status.allocatable)
     for name in (each for each in (*capacity, *registered.status.capacity) if "/" in each):
         if name not in capacity:
             allocatable = allocatable.discard(name)
         elif capacity[name] != registered.status.capacity.get(name):
             allocatable = allocatable.set(name, capacity[name])
-    if allocatable is node.status.allocatable:
+    if allocatable is node.status.allocatable and capacity is node.status.capacity:
         return node
-    return evolve(node, status=evolve(node.status, allocatable=allocatable))
+    return evolve(node, status=evolve(node.status, capacity=capacity, allocatable=allocatable))
+
+
+def _with_measured_amounts(
+    amounts: FrozenMap[str, int], measured: FrozenMap[str, int]
+) -> FrozenMap[str, int]:
+    """Return the amounts with the measured ones, apart from extended resources."""
+    if amounts is not measured:
+        for name, size in measured.items():
+            if "/" not in name and amounts.get(name) != size:
+                amounts = amounts.set(name, size)
+    return amounts
 
 
 def sync_pod(view: View, key: str) -> Program[Effect, Any, Reconciled | None]:

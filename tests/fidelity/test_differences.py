@@ -141,3 +141,18 @@ def test_a_waiting_claim_finds_a_new_volume_at_the_next_resync(tank_simulation):
 
     seconds_to_bind("first")  # it ends at a resync
     assert seconds_to_bind("second") >= 10
+
+
+@pytest.mark.parametrize("pods", ["500", "5"])
+def test_the_kubelet_resets_the_resources_of_its_node(tank_simulation, pods):
+    """Source: ``MachineInfo`` in pkg/kubelet/nodestatus/setters.go."""
+    cluster = tank_simulation()
+
+    def resources():
+        found = status(cluster, "Node", "n1")
+        return found["capacity"], found["allocatable"]
+
+    measured = resources()
+    patch = {"status": {"capacity": {"pods": pods}, "allocatable": {"pods": pods}}}
+    assert cluster.kubectl.patch("node/n1", patch, subresource="status")
+    assert cluster.run_until(lambda: resources() == measured, within=30)

@@ -8,12 +8,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, transition
 from wavetank.invariants.kube.oracle.admission import has_quota_on
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.cron import (
     LOOKBACK_MINUTES,
     fixed_interval,
+    has_other_schedule,
     latest_scheduled_time,
     parse_every_interval,
 )
@@ -31,9 +33,10 @@ from wavetank.model.api.batch import CronJob, Job
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.times import format_time, parse_time
 from wavetank.model.apiserver.requests import Get
-from wavetank.model.client.observed import Answered
+from wavetank.model.client.observed import Answered, Notified
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
 
 SCHEDULED_TIME_ANNOTATION = "batch.kubernetes.io/cronjob-scheduled-timestamp"
@@ -67,13 +70,33 @@ def _is_blocked(plane: ControlPlane, cron: CronJob) -> bool:
     return bool(cron.spec.suspend or must_wait) or _may_reject_jobs(plane, cron)
 
 
+ScheduleChanges = FrozenMap[str, int]
+"""By the key of a CronJob, a time on the controller's clock."""
+NO_CHANGES = ScheduleChanges()
+
+
+@ghost("kube", start=lambda plane: NO_CHANGES, sees=(Notified,), by=(CRON_JOB_CONTROLLER,))
+def schedule_changes(
+    changes: ScheduleChanges, before: ControlPlane, seen: Notified, after: ControlPlane
+) -> ScheduleChanges:
+    """When the controller saw each CronJob get its schedule. It owes no Job for an earlier time."""
+    for event in seen.events:
+        is_update = event.kind == CronJob.kind and event.type == "MODIFIED"
+        if is_update and has_other_schedule(event.old, event.obj):
+            changes = changes.set(event.key, process_clock(after, seen.process))
+    return changes
+
+
 @eventually(
     "kube",
     source=f"{CRON_JOB_DOCS}; kubernetes/kubernetes issue 42649",
     within=rounds_to_converge,
     needs=runs_controllers(CRON_JOB_CONTROLLER),
+    ghosts=(schedule_changes,),
 )
-def cronjob_resumes_after_missed_schedules(plane: ControlPlane) -> Iterator[str]:
+def cronjob_resumes_after_missed_schedules(
+    plane: ControlPlane, changes: ScheduleChanges = NO_CHANGES
+) -> Iterator[str]:
     """A CronJob with a fixed interval resumes creating Jobs, however many times it has missed.
 
     One with a very short starting deadline is exempt. The real controller counts an ``@every``
@@ -94,7 +117,7 @@ def cronjob_resumes_after_missed_schedules(plane: ControlPlane) -> Iterator[str]
             scheduled = parse_time(job.metadata.annotations.get(SCHEDULED_TIME_ANNOTATION, ""))
             if scheduled and is_controlled_by(job, cron):
                 last = max(last, scheduled)
-        elapsed = plane.clock - last
+        elapsed = plane.clock - max(last, changes.get(key_of(cron), last))
         # Allow two intervals, and a margin of 20 s for the sync.
         if elapsed > 2 * interval + 20:
             yield stuck(
@@ -118,10 +141,10 @@ def job_was_read_without_namespace(
     source=f"{CRON_JOB_DOCS}",
     within=rounds_to_converge,
     needs=runs_controllers(CRON_JOB_CONTROLLER),
-    ghosts=(job_was_read_without_namespace,),
+    ghosts=(job_was_read_without_namespace, schedule_changes),
 )
 def cronjob_runs_on_time_and_prunes_old_jobs(
-    plane: ControlPlane, unrecorded: ExcusedSubjects = False
+    plane: ControlPlane, unrecorded: ExcusedSubjects = False, changes: ScheduleChanges = NO_CHANGES
 ) -> Iterator[str]:
     """Each scheduled time soon gets a Job, and Jobs beyond the history limits are deleted.
 
@@ -151,6 +174,8 @@ def cronjob_runs_on_time_and_prunes_old_jobs(
         since = status.last_schedule_time or cron.metadata.creation_timestamp
         due = latest_scheduled_time(spec.schedule, spec.time_zone, since, now - MAX_START_DELAY)
         if due is None or (deadline is not None and now - due >= deadline):
+            continue
+        if due <= changes.get(key_of(cron), since):
             continue
         # A Job is named after its scheduled time in minutes.
         existing = plane.object(Job.kind, f"{key_of(cron)}-{due // 60}")

@@ -14,6 +14,7 @@ from collections.abc import Iterator
 from fractions import Fraction
 from functools import lru_cache
 
+from wavetank.model.api.batch import CronJob
 from wavetank.model.api.times import format_time, parse_time
 
 HOUR = 3600
@@ -194,3 +195,8 @@ def scheduled_times(schedule: str, zone: str | None, after: int, until: int) -> 
             for minute in _scheduled_times_in_hour(schedule, zone, hour)
             if after < minute <= until
         )
+
+
+def has_other_schedule(old: CronJob, new: CronJob) -> bool:
+    """Return whether an update changed a CronJob's schedule or its time zone."""
+    return (old.spec.schedule, old.spec.time_zone) != (new.spec.schedule, new.spec.time_zone)

@@ -82,8 +82,10 @@ def _is_missed_upstream(
         return not isinstance(first_write.obj.spec.min_available, int)
     if name == "daemonset-controller":
         return any(may_have_missed_node_update(plane, each) for each in plane.objects("DaemonSet"))
-    if name == "cronjob-controller":  # the deletion of an orphaned Job triggers no sync
-        return is_history_cleanup(first_write) or first_write.key in (unhandled or ())
+    if name == "cronjob-controller":  # deleting an orphan, or a new schedule, triggers no sync
+        is_job = first_write.kind == "Job"
+        key = first_write.key.rpartition("-")[0] if is_job else first_write.key
+        return is_history_cleanup(first_write) or key in (unhandled or ())
     if name == "endpointslice-controller":  # deleting or relabelling a node triggers no sync
         return unhandled is None or managing_service_key(first_write.obj) in unhandled
     if name != "statefulset-controller":

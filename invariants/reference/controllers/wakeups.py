@@ -19,6 +19,7 @@ from typing import Any
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.lifecycle.node_taints import taint_update_was_dropped
+from wavetank.invariants.kube.oracle.cron import has_other_schedule
 from wavetank.invariants.kube.oracle.endpoints import backend_pods, managing_service_key
 from wavetank.invariants.kube.oracle.jobs import terminal_condition
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, missed_wakeups
@@ -134,7 +135,8 @@ def _is_unhandled_upstream(plane: ControlPlane, name: ProcessName, event: WatchE
       DaemonSet has adopted it (``deleteHistory``).
     - EndpointSlice: a node event enqueues only the Services whose topology hints are overloaded
       (``endpointslice_controller.go``).
-    - CronJob: a Job event enqueues only the Job's controller (``cronjob_controllerv2.go``).
+    - CronJob: a Job event enqueues only the Job's controller, and a new schedule is read when it
+      next fires (``cronjob_controllerv2.go``).
     """
     obj, old = event.obj, event.old
     match _controller_name(name), event.kind:
@@ -158,6 +160,8 @@ def _is_unhandled_upstream(plane: ControlPlane, name: ProcessName, event: WatchE
         case "cronjob-controller", "Job":  # a foreign Job may hold the name of its next Job
             may_free_name = event.type == "DELETED" or controller_of(obj) is None
             return may_free_name and not _has_cached_owner(plane, name, old or obj, "CronJob")
+        case "cronjob-controller", "CronJob":
+            return event.type == "MODIFIED" and has_other_schedule(old, obj)
     return False
 
 
@@ -243,6 +247,8 @@ def _affected_keys(plane: ControlPlane, name: ProcessName, event: WatchEvent) ->
             if prefix
             == f"{each.metadata.namespace}/{claim['metadata']['name']}-{each.metadata.name}"
         }
+    if event.kind == "CronJob":
+        return {event.key}
     if (base_name, event.kind) == ("endpointslice-controller", "Node"):
         zone = meta.labels.get(ZONE_LABEL)
         if event.type == "MODIFIED" and event.old.metadata.labels.get(ZONE_LABEL) == zone:

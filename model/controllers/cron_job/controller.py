@@ -8,7 +8,7 @@ loses its state.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from typing import Any
 
 from wavetank.model.api.batch import CronJob, CronJobStatus, Job
@@ -203,7 +203,31 @@ def jobs_over_history_limit(cron: CronJob, jobs: Iterable[Job]) -> list[Job]:
 
 
 def _keys_for_event(view: View, event: WatchEvent) -> tuple[str, ...]:
-    return (event.key,) if event.kind == CronJob.kind else owner_keys_for_event(CronJob.kind, event)
+    if event.kind != CronJob.kind:
+        return owner_keys_for_event(CronJob.kind, event)
+    return () if _changes_schedule(event) else (event.key,)
+
+
+def _changes_schedule(event: WatchEvent) -> bool:
+    if event.kind != CronJob.kind or event.type != "MODIFIED":
+        return False
+    old = event.old.spec
+    new = event.obj.spec
+    return bool(old.schedule != new.schedule or old.time_zone != new.time_zone)
+
+
+def _timers_for_event(view: View, event: WatchEvent) -> Iterator[tuple[int, str]]:
+    """Sync a CronJob with a new schedule only when that next fires (``updateCronJob``)."""
+    if not _changes_schedule(event):
+        return
+    cron = event.obj
+    zone = load_time_zone(cron.spec.time_zone)
+    if zone is None or cron_schedule_error(cron.spec.schedule) is not None:
+        return
+    since = cron.status.last_schedule_time or cron.metadata.creation_timestamp
+    next_time = parse_schedule(cron.spec.schedule).next(since, view.now, zone)
+    if next_time is not None:
+        yield next_time, event.key
 
 
 CRON_JOB_CONTROLLER = Controller(
@@ -212,4 +236,5 @@ CRON_JOB_CONTROLLER = Controller(
     reconcile=reconcile,
     keys=_keys_for_event,
     for_kinds=(CronJob.kind,),
+    timers=_timers_for_event,
 )

@@ -65,23 +65,8 @@ def test_the_expressions_of_other_kinds(start, is_met):
     assert warnings_of(cluster).count("may not compile") == 3 * is_met
 
 
-def test_admin_access_in_the_manifests(start, is_met):
-    namespace = small.obj("Namespace", "default")
-    allowed = "false" if is_met else "true"
-    namespace["metadata"]["labels"] = {"resource.kubernetes.io/admin-access": allowed}
-    cluster = start(namespace, device_claim(adminAccess=True))
-    assert ("requests adminAccess" in warnings_of(cluster)) is is_met
-
-
-def test_an_owner_without_a_version(start, is_met):
-    cluster = start(small.obj("ConfigMap", "a"))
-    owner = {"apiVersion": "" if is_met else "v1", "kind": "Pod", "name": "p", "uid": "u"}
-    assert cluster.kubectl.patch("configmap/a", {"metadata": {"ownerReferences": [owner]}})
-    assert ("has an owner without an apiVersion" in warnings_of(cluster)) is is_met
-
-
 def test_only_the_first_run_checks_the_initial_objects(start):
-    execution = start(device_claim(adminAccess=True))._wavetank
+    execution = start(device_claim(selectors=[{"cel": {"expression": "TRUE"}}]))._wavetank
     gaps = {}
     note_differences(execution, gaps, set())
     [cause] = filter(None, gaps.values())

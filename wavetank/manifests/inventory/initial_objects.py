@@ -29,6 +29,7 @@ from wavetank.model.api.account import is_plain_default_account
 from wavetank.model.api.batch import Job
 from wavetank.model.api.config import Secret
 from wavetank.model.api.coordination import NODE_LEASE_NAMESPACE
+from wavetank.model.api.devices import CLAIM_KINDS, validate_admin_access
 from wavetank.model.api.meta import controller_of, key_of
 from wavetank.model.api.object_codec import encode_object
 from wavetank.model.api.pod import Pod, is_terminal
@@ -55,9 +56,9 @@ def without_finished_and_hooks(manifests: Manifests) -> Manifests:
     """Drop finished Jobs and pods, and the Helm hooks for tests, rollback and deletion.
 
     An operator's workloads lose their owner, because no operator runs here. Raises ``BadInput`` for
-    Services that use the same node port.
+    the first of :func:`rejected_objects`.
     """
-    for _, error in node_port_conflicts(manifests):
+    for _, error in rejected_objects(manifests):
         raise error
     present = set(map(kind_and_key_of, manifests.objects))
     hooks = filter(None, map(_describe_non_install_hook, manifests.objects))
@@ -128,7 +129,31 @@ def _required_keys(manifests: Manifests) -> RequiredEntries:
     )
 
 
-def node_port_conflicts(manifests: Manifests) -> Iterator[tuple[Any, BadInput]]:
+def rejected_objects(manifests: Manifests) -> Iterator[tuple[Any, BadInput]]:
+    """Yield each object that the API server rejects because of another object, and the error."""
+    yield from _node_port_conflicts(manifests)
+    defined = set(map(key_of, manifests.of_kind("Namespace")))
+    for obj, error in forbidden_admin_access(manifests):
+        if obj.metadata.namespace in defined:  # another one may have the label in the cluster
+            yield obj, error
+
+
+def forbidden_admin_access(manifests: Manifests) -> Iterator[tuple[Any, BadInput]]:
+    """Yield each new claim or template whose Namespace does not allow its ``adminAccess``.
+
+    Models ``AuthorizedForAdmin`` (pkg/registry/resource/utils.go).
+    """
+    labels = {key_of(each): each.metadata.labels for each in manifests.of_kind("Namespace")}
+    for obj, location in zip(manifests.objects, manifests.places, strict=True):
+        if obj.kind not in CLAIM_KINDS or obj.metadata.uid:
+            continue
+        namespace = obj.metadata.namespace
+        for cause in validate_admin_access(obj, labels.get(namespace, {})):
+            why = f"{cause.message}; define Namespace {namespace} with that label"
+            yield obj, LocatedError(evolve(location, path=cause.field), why, InputErrorType.OTHER)
+
+
+def _node_port_conflicts(manifests: Manifests) -> Iterator[tuple[Any, BadInput]]:
     """Yield each Service that is rejected because an earlier one has its node port."""
     taken: dict[int, Any] = {}
     for obj, location in zip(manifests.objects, manifests.places, strict=True):

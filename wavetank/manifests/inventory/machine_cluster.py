@@ -17,6 +17,7 @@ from wavetank.manifests.inventory.configuration import (
     load_manifest_model,
 )
 from wavetank.manifests.inventory.initial_objects import (
+    forbidden_admin_access,
     gated_workloads,
     without_finished_and_hooks,
 )
@@ -78,6 +79,8 @@ def load_machine_cluster(
         from wavetank.manifests.inventory.prepared_input import read_like_check  # slow to import
 
         manifests = read_like_check(paths, evolve(options, values=(*options.values, *values)))
+    for _, error in forbidden_admin_access(manifests):  # as the test's API server would
+        raise error
     manifests = _with_unread_services(manifests)
     require_independence(manifests, "every test", cluster_wide_gaps(manifests))
     if has_running_pods(manifests) and manifests.of_kind("Node"):

@@ -10,7 +10,7 @@ from wavetank.manifests import Manifests
 from wavetank.manifests.adapters.translation import with_adapted_objects
 from wavetank.manifests.dump_gaps import is_dump
 from wavetank.manifests.fixes.values_files import NEW_VALUES_FILE
-from wavetank.manifests.inventory.initial_objects import node_port_conflicts
+from wavetank.manifests.inventory.initial_objects import rejected_objects
 from wavetank.manifests.inventory.unread_objects import with_unused_fields_excluded
 from wavetank.manifests.inventory.workloads import kind_and_key_of
 from wavetank.manifests.located_yaml import LocatedError
@@ -75,7 +75,7 @@ def prepare_manifests(environment: Environment) -> Manifests:
     while True:
         try:
             adapted = with_unused_fields_excluded(with_adapted_objects(manifests))
-            return _without_port_conflicts(in_canonical_order(adapted), environment)
+            return _without_rejected_objects(in_canonical_order(adapted), environment)
         except LocatedError as error:
             source = error.place.file, error.place.document, error.place.release
             resources = manifests.resources
@@ -97,10 +97,10 @@ def prepare_manifests(environment: Environment) -> Manifests:
             manifests = evolve(manifests, resources=kept, unread=unread)
 
 
-def _without_port_conflicts(manifests: Manifests, environment: Environment) -> Manifests:
-    """List a Service whose node port is taken as invalid, so that the rest is still checked."""
+def _without_rejected_objects(manifests: Manifests, environment: Environment) -> Manifests:
+    """List the objects that conflict with others as invalid, so that the rest is still checked."""
     invalid = {}
-    for obj, error in node_port_conflicts(manifests):
+    for obj, error in rejected_objects(manifests):
         title, found = kind_and_key_of(obj), UnreadInput.of_error("", error, obj)
         invalid[title] = evolve(
             found, title=title, namespace=obj.metadata.namespace, is_invalid=True

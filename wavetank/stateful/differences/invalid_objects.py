@@ -10,7 +10,6 @@ from functools import lru_cache
 from typing import Any
 
 from wavetank.model.api.codec import encode
-from wavetank.model.api.devices import ADMIN_ACCESS_LABEL, CLAIM_KINDS, validate_admin_access
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.structural.cel_rules import load_cel_evaluator, without_unsupported_features
 from wavetank.stateful.differences.history import RunHistory
@@ -25,28 +24,6 @@ _CEL_VARIABLES_BY_KIND = {
     "ResourceClaim": "device",
     "ResourceClaimTemplate": "device",
 }
-
-
-def owners_without_version(history: RunHistory) -> Iterator[str]:
-    """Yield a warning for each object with an owner reference that has no ``apiVersion``."""
-    for obj in history.objects():
-        for owner in obj.metadata.owner_references:
-            if not owner.api_version:
-                yield (
-                    f"{obj.kind} {key_of(obj)} has an owner without an apiVersion; Kubernetes "
-                    "rejects it"
-                )
-
-
-def forbidden_admin_access(history: RunHistory) -> Iterator[str]:
-    """Yield a warning for each initial claim whose Namespace does not allow its ``adminAccess``."""
-    for claim in (each for each in history.initial if each.kind in CLAIM_KINDS):
-        namespace = history.start.stored_object("Namespace", claim.metadata.namespace)
-        if any(validate_admin_access(claim, namespace.metadata.labels if namespace else {})):
-            yield (
-                f"{claim.kind} {key_of(claim)} requests adminAccess; Kubernetes rejects it unless "
-                f'its Namespace has the label {ADMIN_ACCESS_LABEL}: "true"'
-            )
 
 
 def doubtful_expressions(history: RunHistory) -> Iterator[str]:

@@ -14,7 +14,6 @@ from wavetank.stateful.claims.own_invariants import (
     SubjectsFailed,
     invariant_that_raised,
 )
-from wavetank.stateful.differences.controllers import uncollected_orphans
 from wavetank.stateful.differences.history import RunHistory
 from wavetank.stateful.differences.silent_nodes import unnoticed_silences
 from wavetank.stateful.execution.execution import Execution
@@ -93,7 +92,6 @@ def _missing_parts(execution: Execution[Any]) -> Iterator[str]:
     if execution.setup.assumptions is not None:
         start = control_plane_of(execution.setup.start.state)
         history = RunHistory(start, execution.plane, execution.watchers.silence_watch.silences)
-        yield from uncollected_orphans(history)
         if is_plain_test(execution.machine):  # it may have waited for the node to be noticed
             yield from filter(None, unnoticed_silences(history))
     if is_plain_test(execution.machine):

@@ -31,7 +31,7 @@
     fresh/validation_9127: {Pod-2: [104]}
 - kubernetes: Rejects `adminAccess` unless the namespace has the label that allows it.
   model: So does its API server, but the manifest reader does not know the namespace's labels.
-  warns: requests adminAccess
+  harmless: A test rejects the claim once it has read all its manifests, and so do the commands if those define the Namespace.
   recordings:
     fresh/validation_9127: {ResourceClaim-1: [21]}
 - kubernetes: Accepts a LimitRange without a name, a malformed `dataSource` of an unknown kind, and a number as a schema's `items`.
@@ -160,11 +160,6 @@
   harmless: The items are the same. Only an order that the patch does not state differs.
   recordings:
     patches_1.34: {strategic-order-of-values: [6], strategic-order-of-items: [5, 24], strategic-new-lists: [11, 14]}
-- kubernetes: Rejects an owner with an empty `apiVersion`.
-  model: Accepts it, because an owner that is built in Python may omit the field.
-  warns: has an owner without an apiVersion
-  recordings:
-    patches_1.34: {reading-owners: [7]}
 - kubernetes: Updates a CustomResourceDefinition's accepted names in a later write.
   model: Updates them in the same write.
   harmless: The real write follows at once.
@@ -215,7 +210,7 @@
     fresh/workloads: {deployments-annotated-for-this-size-0007: [1]}
 - kubernetes: Does not wake a Recreate Deployment for its last old pod while a failed pod remains.
   model: Wakes it.
-  warns: beside a pod that has ended
+  listed: recreate-beside-ended-pod
   recordings:
     fresh/workloads: {deployments-recreate-waits-for-all-0002: [3]}
 - kubernetes: Writes a Deployment's revision and status in the sync that creates a ReplicaSet.
@@ -263,11 +258,6 @@
   harmless: Only the status of a Job that is being deleted differs, and the model's is worse.
   recordings:
     fresh/cluster_2701: {indexes-2701-0037: [2]}
-- kubernetes: Reads a CronJob's changed schedule when that next fires.
-  model: Reads it at once.
-  warns: took effect at once
-  recordings:
-    infrastructure_1.34: {crons-new-schedule-0059: [1]}
 - kubernetes: Starts a Job at another time on the day before a skipped midnight.
   model: Follows the wall clock.
   listed: skipped-midnight
