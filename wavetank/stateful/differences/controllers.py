@@ -28,15 +28,3 @@ def bursts_of_pods(history: RunHistory) -> Iterator[str]:
             f"over {MAX_PODS_AT_ONCE} pods were created or deleted at once; a real controller "
             "handles 20 a second, so allow for that in deadlines"
         )
-
-
-def describe_punctual_restarts(history: RunHistory) -> Iterator[str]:
-    """Yield an assumption if a container had to back off. Its first restart has no back-off."""
-    statuses = (
-        status
-        for _, pod in history.writes(Pod.kind)
-        for status in (*pod.status.init_container_statuses, *pod.status.container_statuses)
-    )
-    waits = (each.state.waiting for each in statuses if each.restart_count)
-    if any(each and each.reason == "CrashLoopBackOff" for each in waits):
-        yield "CrashLoopBackOff ends on time (a real kubelet adds up to 30 s of jitter)"
