@@ -4,6 +4,7 @@ import pytest
 from attrs import evolve
 
 from tests.fidelity.test_sizes import APART, HASH, SAME_REVISION, made, node, workload, write
+from tests.stateful.differences.runs import warnings_of
 from wavetank import KubeConfig
 from wavetank.core.models import model_named
 from wavetank.core.runs.run import Run
@@ -114,11 +115,12 @@ def test_a_rival_that_appears_before_the_own_replica_set_causes_no_second_one(tm
     assert len(state.objects("ReplicaSet")) == len(earlier.objects("ReplicaSet")) == 3
 
 
-def test_a_service_that_pins_a_shared_hash_warns(tank_simulation, tmp_path):
+@pytest.mark.filterwarnings("ignore:short-generated-names")
+def test_a_service_that_pins_a_shared_hash_is_detected(tank_simulation, tmp_path):
     cluster = tank_simulation(write(tmp_path, *map(workload, "abc")))
     shared = sorted(each.metadata.labels[HASH] for each in cluster.state.objects("Pod"))[1]
-    with pytest.warns(match="share a pod-template-hash only in the model"):
-        cluster.kubectl.apply(service("web", **{HASH: shared}))
+    cluster.kubectl.apply(service("web", **{HASH: shared}))
+    assert "share a pod-template-hash only in the model" in warnings_of(cluster)
 
 
 @pytest.mark.parametrize(("replicas", "cpu"), [([5], "500m"), ([3, 2], "500m"), ([5], "16")])
@@ -150,7 +152,7 @@ def test_given_nodes_are_not_enlarged(tmp_path):
         ([claim("fast"), storage_class("ebs.csi.aws.com")], True),
     ],
 )
-@pytest.mark.filterwarnings("ignore:.*seems to have local disks")
+@pytest.mark.filterwarnings("ignore:unpinned-local-volume", "ignore:shared-local-volume")
 def test_a_local_volume_stays_on_its_node(tank_simulation, tmp_path, storage, moves):
     path = write(tmp_path, node("n1"), node("n2"), database(), *storage)
     cluster = tank_simulation(path, check_model=True, start_converged=False)
@@ -169,7 +171,7 @@ def test_a_local_volume_stays_on_its_node(tank_simulation, tmp_path, storage, mo
         [claim("local-path", volumeName="assumed")],
     ],
 )
-@pytest.mark.filterwarnings("ignore:.*seems to have local disks")
+@pytest.mark.filterwarnings("ignore:unpinned-local-volume", "ignore:shared-local-volume")
 def test_pods_that_share_a_local_volume_share_its_node(tank_simulation, tmp_path, storage):
     db = database()
     db["spec"]["replicas"] = 2
@@ -196,7 +198,6 @@ def test_a_substring_does_not_turn_a_disk_into_a_file_system(tmp_path, name):
     ("applied", "warning"),
     [
         (claim("fats"), "names StorageClass fats, which is not in the manifests"),
-        (storage_class("topolvm.io", "Immediate"), "fast seems to have local disks"),
     ],
 )
 def test_a_guess_about_a_later_class_warns(tank_simulation, tmp_path, applied, warning):
@@ -261,12 +262,11 @@ def test_only_a_claim_without_a_volume_needs_its_class(
 
 
 @pytest.mark.parametrize(("kind", "warns"), [("ReplicaSet", True), ("Deployment", False)])
-def test_a_later_stateful_set_warns_of_a_taken_name(
-    tank_simulation, tmp_path, recwarn, kind, warns
-):
+@pytest.mark.filterwarnings("ignore:short-generated-names")
+def test_a_taken_name_of_a_later_stateful_set_is_detected(tank_simulation, tmp_path, kind, warns):
     cluster = tank_simulation(write(tmp_path, workload("web") | {"kind": kind}))
     assert cluster.kubectl.apply(workload("web", 2) | {"kind": "StatefulSet"})
-    assert any("would be random" in str(each.message) for each in recwarn) is warns
+    assert ("would be random" in warnings_of(cluster)) is warns
 
 
 def test_no_probe_timeout_outlasts_every_overload():

@@ -29,17 +29,17 @@ Gaps: TypeAlias = dict[str, str]
 """For each thing that a test has declared or called, why it has had no effect, or "" if it has."""
 
 
-class NamedCause(str):
-    """The cause of a warning, with a ``name`` by which a warning filter can select it."""
-
-    name: str
-
-
 class Undecided(str):
     """A cause that keeps a test from passing. It says what was not checked, and how to fix that.
 
     It can stand wherever a cause does, also in ``Gaps``.
     """
+
+
+class NamedCause(Undecided):
+    """A cause that the warning filter ``ignore:NAME`` accepts, by its ``name``."""
+
+    name: str
 
 
 class NothingTested(BadInput, AssertionError):
@@ -105,7 +105,7 @@ def holds(machine: ModelMachine[Any], condition: Callable[..., object], *argumen
 def show_pass_warnings(machine: MachineClass) -> None:
     """Raise ``NothingTested`` for the ``Undecided`` causes, or else warn of each. Forget them."""
     __tracebackhide__ = True
-    causes = sorted(causes_of(machine))
+    causes = sorted(each for each in causes_of(machine) if not _is_accepted(each))
     causes_of(machine).clear()
     if undecided := [each for each in causes if isinstance(each, Undecided)]:
         name, file, line = _test_of(machine)
@@ -118,22 +118,19 @@ def show_pass_warnings(machine: MachineClass) -> None:
 def warn_at_test(machine: MachineClass, cause: str) -> None:
     """Warn at once, at the user's class or plain test."""
     name, file, line = _test_of(machine)
-    message = f"{name}: {cause}"
-    if isinstance(cause, NamedCause):
-        message = _with_name(message, cause.name)
-    warnings.warn_explicit(message, WeakPassWarning, file, line, machine.__module__)
+    warnings.warn_explicit(f"{name}: {cause}", WeakPassWarning, file, line, machine.__module__)
 
 
-def _with_name(message: str, name: str) -> str:
-    """Put the name last, because users' filters match the start of the message.
+def _is_accepted(cause: str) -> bool:
+    """Return whether the filter that wins among those for the cause's name ignores it.
 
-    A filter of ``-W`` can match nothing but the start. So if a filter asks for just this name, as
-    ``-W ignore:silent-node`` does, put the name first.
+    A filter for every warning, or for a whole category, accepts nothing.
     """
-    patterns = filter(None, (each[1] for each in warnings.filters))
-    if any(each.fullmatch(name) and not each.match(message) for each in patterns):
-        return f"{name}: {message}"
-    return f"{message} [{name}]"
+    if isinstance(cause, NamedCause):
+        for action, pattern, *_ in warnings.filters:
+            if pattern and pattern.fullmatch(cause.name) and not pattern.match(""):
+                return action == "ignore"
+    return False
 
 
 def _test_of(machine: MachineClass) -> tuple[str, str, int]:

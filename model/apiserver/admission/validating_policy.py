@@ -189,7 +189,7 @@ def _evaluate_validations(
     def evaluate(expression: str) -> Any:
         """Return the value of an expression, or None if it cannot be evaluated."""
         used = re.findall(r"\bvariables\.(\w+)", expression)
-        if not _is_supported_expression(expression, evaluator) or not unevaluated.isdisjoint(used):
+        if not is_supported_expression(expression, evaluator) or not unevaluated.isdisjoint(used):
             return None
         return evaluator.evaluate(expression, variables)
 
@@ -225,16 +225,15 @@ def _expressions(policy: UntypedFields, field: str) -> Iterator[str]:
     return (string_field(each, "expression") for _, each in enumerate_list_field(policy, field))
 
 
-def _is_supported_expression(expression: str, evaluator: CelEvaluator | None) -> bool:
+def is_supported_expression(expression: str, evaluator: CelEvaluator | None) -> bool:
+    """Return whether a policy's expression is evaluated."""
     uses_authorizer = re.search(r"(?<![.\w])authorizer\.", expression)
-    return evaluator is not None and not uses_authorizer and evaluator.understands(expression)
+    return evaluator is not None and evaluator.understands(expression) and not uses_authorizer
 
 
 def unsupported_expressions(policy: UntypedFields, rules: CelEvaluator | None) -> Iterator[str]:
     """Yield the expressions of a policy's spec that are not evaluated."""
     for field in ("matchConditions", "variables", "validations"):
         yield from (
-            each
-            for each in _expressions(policy, field)
-            if not _is_supported_expression(each, rules)
+            each for each in _expressions(policy, field) if not is_supported_expression(each, rules)
         )

@@ -14,7 +14,7 @@ from tests.selftest.conformance.known_differences import (
 )
 from tests.support.real_programs import slow
 from wavetank.selftest.conformance.kubelet.suite import KubeletSuite
-from wavetank.stateful.differences.listed import EARLY, LISTED
+from wavetank.stateful.differences.listed import EARLY, FIXED_UPSTREAM, LISTED
 
 FILES = sorted(RECORDED.rglob("*.jsonl.gz"))
 OF_KUBELET = [path for path in FILES if path.name.startswith("kubelet")]
@@ -39,7 +39,7 @@ def test_every_cause_describes_both_sides_and_names_existing_recordings():
 
 def test_every_listed_cause_has_its_row_in_the_manual():
     listed = {each["listed"] for each in CAUSES if "listed" in each}
-    assert listed <= {each.name for each in (*LISTED, *EARLY)}
+    assert listed <= {each.name for each in (*LISTED, *EARLY, *FIXED_UPSTREAM)}
 
 
 @pytest.mark.slow

@@ -1,12 +1,8 @@
 """Requests wait, and end with the errors and at the times of a real control plane."""
 
-import shutil
-from pathlib import Path
-
 import pytest
 
 from tests.stateful.control_plane.observe import WRITE_TIMEOUT, holder, scales, seconds_until
-from tests.stateful.passes.test_no_effect import run_module
 from wavetank import ControlPlaneConfig, KubeConfig
 from wavetank.stateful import FullMachine, KubeMachine
 
@@ -130,18 +126,6 @@ def test_a_slow_webhook_takes_time_over_the_atomic_store(tank_simulation, second
     assert cluster.kubectl.patch(WEBHOOK, slow)
     is_lost = cluster.run_until(lambda state: not state.controller_leaders("scheduler"), within=40)
     assert is_lost != keeps_lease
-
-
-SLOW_WEBHOOK = f"""
-def test_it(tank_simulation):
-    assert tank_simulation(["web.yaml", "lease_webhook.yaml"]).kubectl.patch({WEBHOOK!r}, {HANGS})
-"""
-
-
-def test_a_slow_webhook_warns_where_no_request_takes_time(tmp_path):
-    for name in ("web.yaml", "lease_webhook.yaml"):
-        shutil.copy(Path(__file__).with_name(name), tmp_path)
-    assert "guard.example.com takes no simulated time" in run_module(tmp_path, SLOW_WEBHOOK)
 
 
 @pytest.mark.filterwarnings("error")

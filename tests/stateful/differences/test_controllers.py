@@ -10,6 +10,7 @@ from wavetank.stateful.differences.history import RunHistory
 pytestmark = [
     pytest.mark.slow,
     pytest.mark.filterwarnings("ignore::wavetank.stateful.WeakPassWarning"),
+    pytest.mark.filterwarnings("ignore:pod-rate-limit"),
 ]
 
 

@@ -10,6 +10,7 @@ from wavetank.stateful.passes.weak_passes import note_differences
 pytestmark = [
     pytest.mark.slow,
     pytest.mark.filterwarnings("ignore::wavetank.stateful.WeakPassWarning"),
+    pytest.mark.filterwarnings("ignore:uncompiled-cel"),
 ]
 
 

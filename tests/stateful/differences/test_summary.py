@@ -9,7 +9,6 @@ from tests.stateful.test_node_rules import app
 from wavetank import KubeConfig
 from wavetank.cli import main
 from wavetank.core.output.brief import briefly
-from wavetank.manifests.inventory.differences import describe_differences
 from wavetank.model.api.object_codec import decode_object
 from wavetank.model.assembled.kube import KUBE
 from wavetank.stateful import KubeMachine
@@ -33,10 +32,16 @@ def summaries_of(cluster):
     return plain, *briefly([plain]), " ".join(briefly(lines))
 
 
+def service_with_hints(mode):
+    service = app("db")[1]
+    service["metadata"]["annotations"] = {"service.kubernetes.io/topology-mode": mode}
+    return service
+
+
 def test_a_note_on_the_manifests(start, is_met):
-    cluster = start(workload("StatefulSet", minReadySeconds=8 if is_met else 5))
+    cluster = start(workload(), service_with_hints("Auto" if is_met else "Disabled"))
     for summary in summaries_of(cluster):
-        assert ("unlike Kubernetes: StatefulSet default/db may" in summary) is is_met
+        assert ("unlike Kubernetes: the zone hints" in summary) is is_met
 
 
 def test_a_machine_has_the_note_only_if_it_passes(tmp_path, is_met):
@@ -78,17 +83,9 @@ def test_the_metrics_in_a_dump_are_no_simulated_values():
     assert [cause for _, cause in metric_gaps(RunHistory(plane, plane))] == ["default/web (memory)"]
 
 
-def test_anti_affinity_to_other_workloads(is_met):
-    selector = {"matchLabels": {"app": "web" if is_met else "db"}}
-    terms = [{"topologyKey": "kubernetes.io/hostname", "labelSelector": selector}]
-    affinity = {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": terms}}
-    owner = decode_object(app("db", affinity=affinity)[0])
-    assert any(describe_differences([owner], KubeConfig())) is is_met
-
-
 @pytest.mark.parametrize("command", ["check --quick", "hunt --steps 1 --jobs 1"])
 def test_commands_name_the_differences_of_their_input(tmp_path, monkeypatch, capsys, command):
     monkeypatch.chdir(tmp_path)
-    (tmp_path / "db.yaml").write_text(small.as_text([workload("StatefulSet", minReadySeconds=8)]))
+    (tmp_path / "db.yaml").write_text(small.as_text([workload(), service_with_hints("Auto")]))
     main([*command.split(), "db.yaml"])
-    assert "twice its minReadySeconds" in " ".join(" ".join(capsys.readouterr()).split())
+    assert "zone hints" in " ".join(" ".join(capsys.readouterr()).split())

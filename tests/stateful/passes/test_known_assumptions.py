@@ -50,55 +50,6 @@ def test_a_cold_start_deadlock_warns_unless_the_test_tries_one(warnings_of):
     assert "cold start" not in warnings_of(objects, scale, probe_needs={"web": "auth"})
 
 
-def storage_class(provisioner):
-    fields = {"provisioner": provisioner, "volumeBindingMode": "WaitForFirstConsumer"}
-    return resource("storage.k8s.io/v1", "StorageClass", "local-path", **fields)
-
-
-def claim_spec(mode):
-    size = {"requests": {"storage": "1Gi"}}
-    return {"storageClassName": "local-path", "accessModes": [mode], "resources": size}
-
-
-def claim(mode):
-    return resource("v1", "PersistentVolumeClaim", "data", spec=claim_spec(mode))
-
-
-LOCAL = storage_class("rancher.io/local-path")
-TEMPLATES = [{"metadata": {"name": "data"}, "spec": claim_spec("ReadWriteMany")}]
-VOLUME_SPEC = claim_spec("ReadWriteMany") | {"capacity": {"storage": "1Gi"}}
-VOLUME_SPEC["hostPath"] = {"path": "/data"}
-del VOLUME_SPEC["resources"]
-VOLUME = resource("v1", "PersistentVolume", "own", spec=VOLUME_SPEC)
-
-STORAGE = {
-    "shared": ([LOCAL, claim("ReadWriteMany")], True),
-    "read-only": ([LOCAL, claim("ReadOnlyMany")], True),
-    "assumed class": ([claim("ReadWriteMany")], True),
-    "template": (
-        [LOCAL, workload("db", 1, kind="StatefulSet", volumeClaimTemplates=TEMPLATES)],
-        True,
-    ),
-    "one node": ([LOCAL, claim("ReadWriteOnce")], False),
-    "network": ([storage_class("nfs.csi.k8s.io"), claim("ReadWriteMany")], False),
-    "own volume": ([LOCAL, claim("ReadWriteMany"), VOLUME], False),
-}
-
-
-@pytest.mark.parametrize("case", STORAGE)
-def test_a_shared_claim_on_local_disks_warns(warnings_of, case):
-    objects, warns = STORAGE[case]
-    found = warnings_of([workload("web", 1), *objects], scale)
-    assert ("may leave the claim Pending" in found) == warns
-
-
-def test_an_applied_shared_claim_warns(warnings_of):
-    def apply(self):
-        self.kubectl.apply(claim("ReadWriteMany"))
-
-    assert "may leave the claim Pending" in warnings_of([workload("web", 1), LOCAL], apply)
-
-
 def queue_worker():
     target = {"type": "AverageValue", "averageValue": "10"}
     metric = {"type": "External", "external": {"metric": {"name": "queue"}, "target": target}}

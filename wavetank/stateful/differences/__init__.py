@@ -1,8 +1,8 @@
 """The known differences between the model and Kubernetes. CONTRIBUTING.md says which get code.
 
-- ``warned.py``, ``listed.py``: one entry for each, from which ``make docs`` writes the tables.
+- ``detected.py``, ``listed.py``: one entry for each, from which ``make docs`` writes the tables.
 - ``entry.py``: what an entry has.
-- ``controllers.py``, ``invalid_objects.py``: the detectors.
+- ``admission.py``, ``controllers.py``, ``invalid_objects.py``, ``volumes.py``: the detectors.
 - ``history.py``: the finished run that detectors read.
 
 ``check`` cannot import this package, so its notes are in ``manifests/inventory/differences.py``.

@@ -27,15 +27,13 @@ class Difference:
     source: str
     detector: Callable[[RunHistory], Iterable[str]] | None = None
 
-    def named(self, causes: Iterable[str]) -> Iterator[str]:
-        """Yield the causes of warnings, each with this difference's name."""
-        for cause in causes:
-            named = NamedCause(cause)
-            named.name = self.name
-            yield named
+    def cause(self, problem: str) -> NamedCause:
+        """Return what leaves a test undecided, unless the test accepts this difference."""
+        cause = NamedCause(f"{problem}. To accept this, add the warning filter ignore:{self.name}")
+        cause.name = self.name
+        return cause
 
-    def gaps_in(self, history: RunHistory) -> Iterator[tuple[str, str]]:
-        """Yield the key and the cause of each gap that the detector finds in a run."""
+    def causes_in(self, history: RunHistory) -> Iterator[NamedCause]:
+        """Yield the cause of each occurrence that the detector finds in a run."""
         if self.detector is not None:
-            for cause in self.named(self.detector(history)):
-                yield cause, cause
+            yield from map(self.cause, self.detector(history))

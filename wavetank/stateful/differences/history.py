@@ -3,10 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from functools import cached_property
 from itertools import chain
 from typing import Any
 
+from wavetank.core.runs.run import Run
+from wavetank.invariants.deadlines.repairs import control_plane_of
+from wavetank.model.apiserver.admission.attributes import AdmissionAttributes
+from wavetank.model.apiserver.custom_resources import custom_kind_in
+from wavetank.model.apiserver.requests import Bind, Delete, Evict, Patch, UpdateStatus
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.grouping import group_by
 
 
@@ -14,9 +21,17 @@ class RunHistory:
     """What happened between the states ``start`` and ``end``.
 
     - ``initial``: the objects that the test began with, unless an earlier run has checked them.
+    - ``run``: the run itself, without which there are no ``admitted_writes``.
     """
 
-    def __init__(self, start: ControlPlane, end: ControlPlane, initial: Sequence[Any] = ()) -> None:
+    def __init__(
+        self,
+        start: ControlPlane,
+        end: ControlPlane,
+        initial: Sequence[Any] = (),
+        run: Run[Any] | None = None,
+    ) -> None:
+        self._run = run
         self.start = start
         self.end = end
         self.initial = initial
@@ -26,13 +41,42 @@ class RunHistory:
         """Return each written object of a kind, before and after. A creation has None before."""
         return self._writes.get(kind, ())
 
-    def updates(self, kind: str) -> Iterator[tuple[Any, Any]]:
-        """Return the writes of a kind, without the creations."""
-        return ((old, new) for old, new in self.writes(kind) if old is not None)
+    def versions(self, kind: str) -> Iterator[Any]:
+        """Return the objects of a kind at the start, and each of their later versions."""
+        return chain(self.start.stored_objects(kind), (new for _, new in self.writes(kind)))
 
-    def objects(self) -> Iterator[Any]:
-        """Return the ``initial`` objects, and each written version of any object."""
-        return chain(self.initial, (new for each in self._writes.values() for _, new in each))
+    @cached_property
+    def admitted_writes(self) -> list[tuple[ControlPlane, AdmissionAttributes]]:
+        """Each write as admission saw it, with the state before it. This replays the run."""
+        run = self._run
+        if run is None:
+            return []
+        writes = []
+        state = run.model.start(run.config)
+        for action in run.actions:
+            for _, step in run.model.transitions(state, action):
+                plane = control_plane_of(state)
+                for seen in step.observed:
+                    if isinstance(seen, ApiEvent):
+                        writes.append((plane, _attributes_of(seen, plane)))
+                state = step.state
+        return writes
+
+
+def _attributes_of(event: ApiEvent, plane: ControlPlane) -> AdmissionAttributes:
+    defined = custom_kind_in(plane.stored_objects("CustomResourceDefinition"), event.kind)
+    request = event.request
+    if isinstance(request, Bind | Evict):
+        subresource = "binding" if isinstance(request, Bind) else "eviction"
+        return AdmissionAttributes("CREATE", event.obj, subresource=subresource)
+    if isinstance(request, Delete):
+        return AdmissionAttributes("DELETE", None, event.before or event.obj, defined=defined)
+    if event.before is None:
+        return AdmissionAttributes("CREATE", event.obj, defined=defined)
+    subresource = request.subresource if isinstance(request, Patch) else ""
+    if isinstance(request, UpdateStatus):
+        subresource = "status"
+    return AdmissionAttributes("UPDATE", event.obj, event.before, subresource, defined)
 
 
 def _read_writes(start: ControlPlane, end: ControlPlane) -> Iterator[tuple[Any, Any]]:

@@ -27,12 +27,18 @@ _CEL_VARIABLES_BY_KIND = {
 
 
 def doubtful_expressions(history: RunHistory) -> Iterator[str]:
-    """Yield a warning for each CEL expression that may not compile."""
-    for obj in history.objects():
-        if obj.kind == _DEFINITION or obj.kind in _CEL_VARIABLES_BY_KIND:
-            for expression in _doubtful_expressions(obj):
+    """Yield a cause for each new CEL expression that may not compile."""
+    kinds = (_DEFINITION, *_CEL_VARIABLES_BY_KIND)
+    # A real API server has accepted the objects of a dump.
+    initial = (each for each in history.initial if each.kind in kinds and not each.metadata.uid)
+    writes = [(None, each) for each in initial]
+    for kind in _CEL_VARIABLES_BY_KIND:
+        writes += history.writes(kind)
+    for old, new in writes:
+        for expression in _doubtful_expressions(new):
+            if old is None or expression not in _doubtful_expressions(old):
                 yield (
-                    f"{obj.kind} {key_of(obj)}: the CEL expression {expression} may not compile; "
+                    f"{new.kind} {key_of(new)}: the CEL expression {expression} may not compile; "
                     "check it on a cluster with kubectl apply --dry-run=server"
                 )
 

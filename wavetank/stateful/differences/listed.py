@@ -14,13 +14,6 @@ LISTED = (
         "k8s.io/endpointslice/topologycache",
     ),
     Difference(
-        "restarted-kubelet",
-        "Restarts a kubelet",
-        "Keeps its pods ready, as 1.35 does",
-        "Up to 1.34, makes its pods unready, so requests fail",
-        "feature gate ChangeContainerStatusOnKubeletRestart",
-    ),
-    Difference(
         "ended-mirror-pod",
         "Has a static pod that terminates, or an ordinary pod with a static pod's name",
         "Replaces the terminated mirror pod after a reboot, and replaces the ordinary pod at once",
@@ -92,13 +85,6 @@ LISTED = (
         "pkg/apis/apps/v1/conversion.go",
     ),
     Difference(
-        "second-preemption",
-        "Removes a pod or adds a node while the deletion of a preempted pod is delayed",
-        "Holds the preempting pod back",
-        "May start a second preemption in 1.34 ([F22](reference/bugs.md))",
-        "kubernetes/kubernetes#134730",
-    ),
-    Difference(
         "quota-race",
         "Has ReplicaSets that compete for a quota",
         "Syncs one ReplicaSet after another",
@@ -155,22 +141,6 @@ LISTED = (
 
 EARLY = (
     Difference(
-        "statefulset-min-ready",
-        "Has a StatefulSet pod that becomes available, with `minReadySeconds` above 5",
-        "Counts the pod as available after exactly `minReadySeconds`",
-        "Can take twice as long in 1.34",
-        "kubernetes/kubernetes#135428",
-    ),
-    Difference(
-        "anti-affinity-requeue",
-        "Unblocks a pending pod by removing or relabelling another pod, unless the pending pod "
-        "has anti-affinity terms that all match the other pod; or satisfies an affinity that "
-        "selects namespaces by label",
-        "Retries the pending pod at once",
-        "Retries it after up to 330 s in 1.34",
-        "kubernetes/kubernetes#135325 and #139161",
-    ),
-    Difference(
         "request-rate-limit",
         "Writes over 230 objects of one kind between two Lease renewals, such as node heartbeats",
         "Has no client rate limit",
@@ -213,13 +183,6 @@ EARLY = (
         "pkg/scheduler/schedule_one.go",
     ),
     Difference(
-        "job-keeps-deleted-pod",
-        "Deletes one pod of a Job that has other ready pods",
-        "Removes the pod when it has stopped",
-        "Keeps the pod until the Job's back-off ends, in 1.34.3",
-        "kubernetes/kubernetes#139428",
-    ),
-    Difference(
         "definition-back-off",
         "Has a deleted CustomResourceDefinition that waits over ten minutes for its objects",
         "Removes the definition with its last object",
@@ -244,6 +207,55 @@ EARLY = (
     ),
 )
 """These only make the model recover earlier, so they can make a missed deadline pass."""
+
+FIXED_UPSTREAM = (
+    Difference(
+        "recreate-beside-ended-pod",
+        "Rolls out a `Recreate` Deployment that has a Failed or Succeeded pod",
+        "Starts the new pods when the last old one is gone",
+        "Up to 1.34, may miss the exit of the last old pod, and wait for another watch event or "
+        "the progress deadline",
+        "pkg/controller/deployment/deployment_controller.go",
+    ),
+    Difference(
+        "restarted-kubelet",
+        "Restarts a kubelet",
+        "Keeps its pods ready, as 1.35 does",
+        "Up to 1.34, makes its pods unready, so requests fail",
+        "feature gate ChangeContainerStatusOnKubeletRestart",
+    ),
+    Difference(
+        "second-preemption",
+        "Removes a pod or adds a node while the deletion of a preempted pod is delayed",
+        "Holds the preempting pod back",
+        "May start a second preemption in 1.34 ([F22](reference/bugs.md))",
+        "kubernetes/kubernetes#134730",
+    ),
+    Difference(
+        "statefulset-min-ready",
+        "Has a StatefulSet pod that becomes available, with `minReadySeconds` above 5",
+        "Counts the pod as available after exactly `minReadySeconds`",
+        "Can take twice as long in 1.34",
+        "kubernetes/kubernetes#135428",
+    ),
+    Difference(
+        "anti-affinity-requeue",
+        "Unblocks a pending pod by removing or relabelling another pod, unless the pending pod "
+        "has anti-affinity terms that all match the other pod; or satisfies an affinity that "
+        "selects namespaces by label",
+        "Retries the pending pod at once",
+        "Retries it after up to 330 s in 1.34",
+        "kubernetes/kubernetes#135325 and #139161",
+    ),
+    Difference(
+        "job-keeps-deleted-pod",
+        "Deletes one pod of a Job that has other ready pods",
+        "Removes the pod when it has stopped",
+        "Keeps the pod until the Job's back-off ends, in 1.34.3",
+        "kubernetes/kubernetes#139428",
+    ),
+)
+"""The model differs in these only from Kubernetes 1.34, on which the recordings were made."""
 
 HARMLESS = (
     Difference(

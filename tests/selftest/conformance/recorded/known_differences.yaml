@@ -3,8 +3,8 @@
 # differing round of a scenario or line of a scene. tests/selftest/conformance/test_known_differences.py fails for
 # a difference that is not listed, and for a listed one that is gone.
 # `harmless` says why a difference cannot make a false claim pass, unless a test asserts that very detail
-# or depends on less than 5 s. `warns` quotes the warning of a test that encounters it.
-# `listed` names the row in docs/differences.md of a difference that gives no warning.
+# or depends on less than 5 s. `warns` quotes the message of a test that encounters it.
+# `listed` names the row in docs/differences.md of a difference that is not detected.
 # The kubelet's differences are the `differs` entries of wavetank/selftest/conformance/kubelet/stories.yaml.
 
 # -- Validation

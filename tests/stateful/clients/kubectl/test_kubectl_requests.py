@@ -222,12 +222,6 @@ def test_a_policy_judges_the_pods_of_a_controller(start):
     assert [each.spec.containers[0].image for each in cluster.state.pods_of("web")] == ["web:1"]
 
 
-def test_a_policy_that_cannot_be_evaluated_warns(start):
-    cluster = start(*policy("configmaps", "url('https://a').getHost() == 'b'"))
-    with pytest.warns(WeakPassWarning, match="is not evaluated"):
-        cluster.kubectl.apply(named("ConfigMap", "x"))
-
-
 def webhook_in(namespace):
     hook = {
         "name": "gate.example.com",

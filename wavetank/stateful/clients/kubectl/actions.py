@@ -48,7 +48,7 @@ from wavetank.stateful.clients.node_operations import (
 )
 from wavetank.stateful.execution.budgets import allow_extra_operation, with_parts_for_edits
 from wavetank.stateful.execution.execution import Execution
-from wavetank.stateful.pass_warnings import warn_if_test_passes
+from wavetank.stateful.pass_warnings import leave_undecided
 from wavetank.stateful.user_code.user_source import is_result_used, users_frame
 
 
@@ -104,7 +104,7 @@ def send_manifests(
     if any(map(declared_needs, objects)):
         check_annotations(evolve(config, edits=(*config.edits, *objects)), objects)
     for cause in describe_invalid_annotations(objects):
-        warn_if_test_passes(execution.machine, cause)
+        leave_undecided(execution.machine, cause)
     results = []
     first_error = None
     for refused in invalid:

@@ -7,8 +7,6 @@ from typing import Any
 
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.manifests.inventory.assumed_storage import (
-    describe_shared_local_claims,
-    describe_unpinned_classes,
     ephemeral_claims,
 )
 from wavetank.manifests.inventory.placeholders import (
@@ -16,35 +14,33 @@ from wavetank.manifests.inventory.placeholders import (
     namespaces_and_accounts_of,
     template_class_names,
 )
-from wavetank.manifests.inventory.workloads import pod_selector_of
-from wavetank.model.api.meta import KubeObject, controller_of, key_of
-from wavetank.model.api.selectors import matches
-from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object
+from wavetank.model.api.meta import KubeObject, key_of
+from wavetank.model.api.untyped_fields import nested_object
 from wavetank.model.api.volume_binding import (
     PLACEHOLDER_PROVISIONER,
     find_matching_volumes,
     storage_class_name_of,
 )
-from wavetank.model.apiserver.admission.config import POLICY_KIND, default_cluster_admission
 from wavetank.model.apiserver.range_allocator import NODE_PORT_RANGE
 from wavetank.model.apiserver.service_allocation import allocated_node_ports
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.hash_selectors import selects_by_hash
-from wavetank.model.controllers.new_replica_set import POD_TEMPLATE_HASH_LABEL
-from wavetank.model.grouping import group_pairs
-from wavetank.stateful.differences.warned import (
-    SHARED_LOCAL_VOLUME,
-    SHORT_NAMES,
-    UNPINNED_LOCAL_VOLUME,
-)
+from wavetank.model.cluster.load import cpu_shortages, server_of
+from wavetank.model.kubelet.probes import probes_by_name
+from wavetank.stateful.claims.request_claims import is_request_claim
+from wavetank.stateful.differences.detected import UNDECLARED_OVERLOAD
 from wavetank.stateful.execution.execution import Execution
-from wavetank.stateful.pass_warnings import is_plain_test, warn_at_test, warn_if_test_passes
+from wavetank.stateful.pass_warnings import (
+    is_plain_test,
+    note_call,
+    warn_at_test,
+    warn_if_test_passes,
+)
 
 
 def warn_of_assumptions(execution: Execution[Any], written: Sequence[Any]) -> None:
     """Warn of each undefined Namespace, account or StorageClass that only these objects name.
 
-    Also warn of each admission policy that could not judge them, and of unusual node ports.
+    Also warn of unusual node ports.
     """
     plane = control_plane_of(execution.run.state)
     named = namespaces_and_accounts_of(written) - set(plane.known_missing)
@@ -53,13 +49,6 @@ def warn_of_assumptions(execution: Execution[Any], written: Sequence[Any]) -> No
             (*plane.config.objects, *(plane.config.running or ()))
         )
     assumed.update(_assumed_classes(plane, written))
-    for cause in (
-        *UNPINNED_LOCAL_VOLUME.named(describe_unpinned_classes(written)),
-        *SHARED_LOCAL_VOLUME.named(describe_shared_local_claims(written, _given_storage(plane))),
-        *SHORT_NAMES.named(_describe_shared_hashes(plane, written)),
-        *SHORT_NAMES.named(_describe_taken_names(plane, written)),
-    ):
-        warn_of_assumption(execution, cause)
     for kind, key in sorted(assumed):
         warn_of_assumption(
             execution,
@@ -74,21 +63,6 @@ def warn_of_assumptions(execution: Execution[Any], written: Sequence[Any]) -> No
             f"node port {port} is outside the default range, {NODE_PORT_RANGE[0]} to "
             f"{NODE_PORT_RANGE[-1]}; --service-node-port-range is assumed to include it",
         )
-    rules = default_cluster_admission().rules
-    for policy in plane.stored_objects(POLICY_KIND):
-        title = f"{POLICY_KIND} {key_of(policy)}"
-        for _, validation in enumerate_list_field(policy.spec.rest, "validations"):
-            if rules is None:
-                warn_of_assumption(execution, f"{title} is not enforced; install wavetank[cel]")
-            elif not rules.understands(expression := validation.get("expression", "")):
-                warn_of_assumption(execution, f"{title}: {expression!r:.80} is not evaluated")
-
-
-def _given_storage(plane: ControlPlane) -> list[Any]:
-    """Return the StorageClasses, and the volumes that the manifests or the test define."""
-    given = (*plane.config.objects, *plane.config.edits)
-    volumes = (each for each in given if each.kind == "PersistentVolume")
-    return [*plane.stored_objects("StorageClass"), *volumes]
 
 
 def _assumed_classes(plane: ControlPlane, written: Sequence[Any]) -> Iterator[tuple[str, str]]:
@@ -125,43 +99,31 @@ def _class_names(objects: Sequence[Any]) -> set[str]:
     return set(filter(None, names))
 
 
-def _describe_shared_hashes(plane: ControlPlane, written: Sequence[Any]) -> Iterator[str]:
-    """Yield a warning for each selector that pins a short hash which several ReplicaSets have."""
-    for obj in (each for each in written if each.kind in ("Service", "PodDisruptionBudget")):
-        selector = pod_selector_of(obj)
-        if not selects_by_hash(selector):
-            continue
-        names_by_hash = group_pairs(
-            (each.spec.template.labels.get(POD_TEMPLATE_HASH_LABEL), each.metadata.name)
-            for each in plane.stored_objects("ReplicaSet")
-            if each.metadata.namespace == obj.metadata.namespace
-            and matches(selector, each.spec.template.labels)
-        )
-        for names in (each for each in names_by_hash.values() if len(each) > 1):
-            yield (
-                f"{obj.kind} {key_of(obj)} selects the ReplicaSets {' and '.join(names)}, which "
-                f"share a {POD_TEMPLATE_HASH_LABEL} only in the model; add a Service that "
-                "selects both to the manifests, or select another label"
-            )
-
-
-def _describe_taken_names(plane: ControlPlane, written: Sequence[Any]) -> Iterator[str]:
-    """Yield a warning for each StatefulSet whose pod names another workload has generated."""
-    for obj in (each for each in written if each.kind == "StatefulSet"):
-        for pod in plane.stored_objects("Pod"):
-            stem, _, suffix = key_of(pod).rpartition("-")
-            owner = controller_of(pod)
-            if stem == key_of(obj) and suffix.isdigit() and owner and owner.kind != obj.kind:
-                yield (
-                    f"StatefulSet {stem} may need the name of pod {key_of(pod)}, which in "
-                    f"Kubernetes would be random; rename it or {owner.kind} {owner.name}"
-                )
-
-
 def _unusual_node_ports(objects: Sequence[Any]) -> set[int]:
     specs = (each.spec for each in objects if each.kind == "Service")
     ports = (port for spec in specs for port in allocated_node_ports(spec))
     return {port for port in ports if port not in NODE_PORT_RANGE}
+
+
+def note_undeclared_overload(execution: Execution[Any]) -> None:
+    """Report pods that ``set_load`` has overloaded, if only their autoscaler notices that.
+
+    The test is undecided if late responses or failed probes could violate one of its claims.
+    """
+    plane = execution.plane
+    if plane.config.simulates_cascades or not (shortages := cpu_shortages(plane)):
+        return
+    problem = (
+        "set_load gives pods more CPU load than they can handle, but only their autoscaler "
+        "notices; declare cpu_load to make them answer late"
+    )
+    claims = [each.function for each in execution.own_invariants.invariants]
+    overloaded = (each for each in plane.stored_objects("Pod") if each.metadata.uid in shortages)
+    has_probes = any(probes_by_name(server_of(each)) for each in overloaded)
+    if any(map(is_request_claim, claims)) or (claims and has_probes):
+        warn_if_test_passes(execution.machine, UNDECLARED_OVERLOAD.cause(problem))
+    else:
+        note_call(execution.gaps, problem, is_returned=False)
 
 
 def namespace_of(obj: KubeObject) -> str:

@@ -29,7 +29,6 @@ from wavetank.model.controllers.service_accounts import SERVICE_ACCOUNT_CONTROLL
 from wavetank.model.interface import Action, Observation
 from wavetank.stateful.execution.budgets import allow_extra_operation
 from wavetank.stateful.execution.execution import Execution
-from wavetank.stateful.options.untimed_webhooks import warn_of_untimed_webhooks
 from wavetank.stateful.pass_warnings import is_plain_test, note_call
 from wavetank.stateful.user_code.user_source import users_frame
 
@@ -72,7 +71,6 @@ def perform_operation(execution: Execution[Any], granted: Run[Any], action: Acti
         note_call(execution.gaps, f"there was nothing to change when {action.sentence()}")
         return False
     response = _send(execution, granted, action)
-    warn_of_untimed_webhooks(type(execution.machine), control_plane_of(execution.run.state))
     if not response.ok:
         _note_rejection(execution, action, response)
         return None
