@@ -29,7 +29,9 @@ class Place:
     """A moment of the ``number``-th ``call`` of a rule, such as ``etcdctl.member_remove(3)``.
 
     ``second`` is the time for which the call has waited, if the place is ``DURING`` it.
-    ``BEFORE`` it, that is the length of a delay. ``pause`` is that of a client's pause.
+    ``BEFORE`` it, that is the length of a delay, the time for which a lost write may still arrive,
+    or the number of writes that a follower lacks. ``pause`` is the length of a client's pause, or
+    the time after which a call fails if its request or reply is lost.
     The call of a client has no arguments, as in ``etcd.put in client 2``.
     """
 
@@ -46,6 +48,11 @@ class Interruption(Enum):
     KILL = "kill"
     LOST_REPLY = "lost reply"
     LOST_REQUEST = "lost request"
+    LATE_WRITE = "late write"
+    """A request that was lost arrives, after its call has timed out."""
+    BROKEN_WATCH = "broken watch"
+    LAG = "lagging follower"
+    """The member that serves a read from its own store has yet to apply the last writes."""
     REPAIR = "early repair"
     """The faults that the search has injected end. Those of the user's own code stay."""
     DELAY = "delay"
@@ -62,6 +69,11 @@ DELAY_EVENTS = (Interruption.DELAY, Interruption.DELAYS)
 
 SCHEDULE_EVENTS = (Interruption.SWITCH, Interruption.PAUSE)
 
+LOSS_EVENTS = (Interruption.LOST_REPLY, Interruption.LOST_REQUEST, Interruption.BROKEN_WATCH)
+
+MAX_LATE_SECONDS = 30
+"""The longest time after its timeout at which a write takes effect."""
+
 MAX_DELAY_SECONDS = 2
 """The longest time between two calls of a procedure."""
 
@@ -70,6 +82,9 @@ _SENTENCES = {
     Interruption.KILL: "the procedure is killed",
     Interruption.LOST_REPLY: "the reply is lost",
     Interruption.LOST_REQUEST: "the request is lost",
+    Interruption.LATE_WRITE: "the request that timed out arrives",
+    Interruption.BROKEN_WATCH: "the watch breaks",
+    Interruption.LAG: "the follower has yet to apply {writes}",
     Interruption.REPAIR: "the fault ends",
     Interruption.DELAY: "the procedure takes {} s",
     Interruption.DELAYS: "the procedure takes {} s between its calls",
@@ -95,7 +110,15 @@ class Injection:
         if isinstance(self.event, Action):
             return self.event.sentence()
         pause = format_seconds(self.place.pause)
-        return _SENTENCES[self.event].format(self.place.second, client=client, pause=pause)
+        second = self.place.second
+        writes = "the last write" if second == 1 else f"the last {second} writes"
+        return _SENTENCES[self.event].format(second, client=client, pause=pause, writes=writes)
+
+    def describe_timeout(self) -> str:
+        """Return the end of a sentence about a lost request or reply, or ""."""
+        if self.event in LOSS_EVENTS and self.place.pause:
+            return f"; the call fails after {format_seconds(self.place.pause)} s"
+        return ""
 
 
 @frozen

@@ -6,9 +6,9 @@ from collections.abc import Hashable, Iterable
 from enum import IntEnum
 from typing import NamedTuple, TypeAlias
 
-from attrs import define, field, frozen
+from attrs import define, evolve, field, frozen
 
-from wavetank.core.traces.places import Injection, Interruption, Place
+from wavetank.core.traces.places import Injection, Interruption, Place, When
 from wavetank.core.variants.restrictions import USER_OPERATIONS
 from wavetank.invariants.plurals import format_count
 from wavetank.model.interface import Action
@@ -28,6 +28,8 @@ _PLURALS = {
     Interruption.KILL.value: "kills",
     Interruption.LOST_REQUEST.value: "lost requests",
     Interruption.LOST_REPLY.value: "lost replies",
+    Interruption.BROKEN_WATCH.value: "broken watches",
+    Interruption.LAG.value: "lagging followers",
 }
 
 
@@ -87,7 +89,8 @@ class CallPlaces:
     """The places in one call of a rule.
 
     - ``path``: the calls that the rule made. Another path has other places.
-    - ``groups``, ``repairs``: the further injections that are possible, and the early repairs.
+    - ``groups``: the further injections that are possible.
+    - ``repairs``: those that only end an earlier one: the early repairs, and the late writes.
     - ``is_procedure``: whether the rule is one, and so does not count as a disturbance.
     - ``has_failed_call``: whether one of its calls has returned an error.
     - ``call``: the call itself, with the injections that it already has.
@@ -129,7 +132,10 @@ class InjectionCounts:
 
     def add(self, rule: str, injection: Injection) -> None:
         """Count an injection that was played."""
-        self.places.add((rule, injection.place))
+        place = injection.place
+        if place.when is not When.DURING:  # its numbers belong to the event
+            place = evolve(place, second=0, pause=0)
+        self.places.add((rule, place))
         self.kinds.add(kind_of(injection))
 
     def describe(self, noun: str = "place") -> str:

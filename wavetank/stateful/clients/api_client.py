@@ -19,9 +19,9 @@ from wavetank.model.cluster.client_requests import (
 from wavetank.model.cluster.failures import LoseAnswer
 from wavetank.model.cluster.hosts import topology_of
 from wavetank.model.cluster.system_objects import without_system_objects
-from wavetank.model.evolve import evolve
+from wavetank.stateful.clients.network import Request
 from wavetank.stateful.execution.execution import Execution
-from wavetank.stateful.runtime.rule_calls import only_observes, rule_call, rule_calls
+from wavetank.stateful.runtime.rule_calls import ClientCall, rule_call, rule_calls, sends_no_request
 from wavetank.stateful.uses import Use
 
 if TYPE_CHECKING:
@@ -42,15 +42,12 @@ class ApiCall:
         self._execution = execution
         self._request = request
         self._number = next_request_number(plane, request.server)
-        self._is_lost = False
 
     @property
     def _received(self) -> ReceivedResponse | None:
         self._execution.note_read()
         client = control_plane_of(self._execution.run.state).processes[api_client_name(self.server)]
         received: ReceivedResponse | None = client.memory.get(self._number)
-        if received is not None and self._is_lost:
-            received = evolve(received, response=LoseAnswer.affects.response)
         self._report(received)
         return received
 
@@ -117,26 +114,40 @@ def _names_of(execution: Execution[Any], config_maps: list[Any]) -> tuple[str, .
     return tuple(each.name for each in metadata if each.namespace == CLIENT_NAMESPACE)
 
 
-def _lost_reply(_: ApiClient, call: ApiCall) -> ApiCall:
-    call._is_lost = True
-    return call
+class _TimedOutCall(ApiCall):
+    """A call that times out at the second ``end``, whether or not it has reached ``server``."""
 
-
-class _LostRequest(ApiCall):
-    """A call that has timed out without reaching its API server."""
-
-    def __init__(self, client: ApiClient, _arguments: object) -> None:
-        self.server = client._next_server()
-        self.sent = client._plane.clock
-        self._execution = client._execution
+    def __init__(self, execution: Execution[Any], server: str, sent: int, end: int) -> None:
+        self.server = server
+        self.sent = sent
+        self._execution = execution
+        self._end = end
 
     @property
-    def _received(self) -> ReceivedResponse:
+    def _received(self) -> ReceivedResponse | None:
         assert LoseAnswer.affects.response is not None
-        return ReceivedResponse(response=LoseAnswer.affects.response, at=self.sent)
+        if self._execution.time.clock < self._end:
+            return None
+        return ReceivedResponse(response=LoseAnswer.affects.response, at=self._end)
 
 
-@rule_calls("api_client", _lost_reply, _LostRequest)
+def _as_request(call: ClientCall) -> Request[ApiCall]:
+    client: ApiClient = call.client
+    execution = client._execution
+    sent = execution.time.clock
+    server = client._next_server()
+    timeout = topology_of(execution.plane).request_timeout
+    is_write = call.method.__name__ in ("create", "delete")
+    return Request(
+        call.send,
+        lambda _, seconds: _TimedOutCall(execution, server, sent, sent + int(seconds)),
+        timeout,
+        send_late=call.for_later(client) if is_write else None,
+        is_awaited=call.kwargs.get("wait", True),
+    )
+
+
+@rule_calls("api_client", _as_request)
 class ApiClient:
     """Observes the control plane from outside, with requests about ConfigMaps in ``default``.
 
@@ -183,7 +194,7 @@ class ApiClient:
         """List the ConfigMaps. With ``cached`` (``resourceVersion=0``), etcd is not asked."""
         return self._send("cached list" if cached else "list", "", 0, wait)
 
-    @only_observes
+    @sends_no_request
     def watched(self) -> tuple[str, ...]:
         """Return the names of the ConfigMaps in this client's informer.
 
@@ -195,12 +206,12 @@ class ApiClient:
         objects = () if informer is None else informer.objects.objects.values()
         return _names_of(self._execution, [each.obj for each in objects])
 
-    @only_observes
+    @sends_no_request
     def is_ready(self) -> bool:
         """Return whether the API server passes ``/readyz`` now."""
         return is_ready(self._plane, self._named_server("is_ready"))
 
-    @only_observes
+    @sends_no_request
     def is_in_rotation(self) -> bool:
         """Return whether the balancer sends new connections to the API server."""
         return self._named_server("is_in_rotation") in servers_in_rotation(self._plane)

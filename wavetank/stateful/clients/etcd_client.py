@@ -56,8 +56,9 @@ from wavetank.model.etcd.requests import (
 from wavetank.model.etcd.ticks import needs_ticks
 from wavetank.model.etcd.watch_stream import WatchCreate, WatchResponse, is_empty_watch_range
 from wavetank.model.semantic_types import MemberId
+from wavetank.stateful.clients.network import Request
 from wavetank.stateful.execution.execution import Execution
-from wavetank.stateful.runtime.rule_calls import rule_call, rule_calls
+from wavetank.stateful.runtime.rule_calls import ClientCall, rule_call, rule_calls
 from wavetank.stateful.runtime.seconds import is_duration
 from wavetank.stateful.user_code.call_sites import method_of
 from wavetank.stateful.user_code.user_source import users_frame
@@ -66,6 +67,8 @@ R = TypeVar("R")
 
 MAX_ELECTION_SECONDS = 60
 """The time in which members without a fault elect a leader. It usually takes one or two."""
+
+_READS = ("get", "lease_time_to_live", "lease_leases", "watch")
 
 
 @frozen
@@ -103,13 +106,14 @@ class RangeOptions(TypedDict, total=False):
     max_create_revision: int
 
 
-def _time_out(client: EtcdClient, _: object) -> EtcdError:
-    """Wait in vain, as the search has decided that a procedure's request or response is lost."""
-    client._execution.time.run_for(client._timeout)
-    return TIMED_OUT
+def _as_request(call: ClientCall) -> Request[object]:
+    client: EtcdClient = call.client
+    is_write = call.method.__name__ not in _READS
+    send_late = call.for_later(client._late_sender()) if is_write else None
+    return Request(call.send, lambda *_: TIMED_OUT, client._timeout, (), send_late)
 
 
-@rule_calls("etcd", _time_out, _time_out)
+@rule_calls("etcd", _as_request)
 class EtcdClient:
     """A client of etcd, from ``EtcdMachine.etcd_client``. Keys and values are strings.
 
@@ -137,6 +141,7 @@ class EtcdClient:
         self._name = f"client {number}"
         self._endpoint = endpoint
         self._timeout = timeout
+        self._is_late = False
 
     def put(
         self,
@@ -245,6 +250,14 @@ class EtcdClient:
     def _state(self) -> EtcdState:
         return self._execution.run.state
 
+    def _late_sender(self) -> EtcdClient:
+        """Return the client that sends a write after this one has given it up. It never waits."""
+        sender = copy(self)
+        sender._name = "a delayed connection"
+        sender._timeout = 0
+        sender._is_late = True
+        return sender
+
     def _deadline(self) -> float:
         return self._execution.time.after(self._timeout)
 
@@ -265,7 +278,7 @@ class EtcdClient:
         if (server := self._connect(deadline, is_local=is_local)) is None:
             return TIMED_OUT
         clients = execution.running_clients
-        task = None if clients is None else clients.running
+        task = None if clients is None or self._is_late else clients.running
         name = self._name if task is None else f"{task.name} of concurrently"
         with execution.as_one_step():  # the user's records lack the outcome until the call returns
             call = next_own_call_id(self._state)

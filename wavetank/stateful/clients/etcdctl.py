@@ -35,11 +35,12 @@ from wavetank.model.raft.node import NO_MEMBER
 from wavetank.model.semantic_types import MemberId
 from wavetank.search.reduction.reads import ReadWatcher, WatchedState
 from wavetank.stateful.clients.hosts import CONTROL_PLANE_ROLE, ETCD_ROLE, Hosts, next_host_name
+from wavetank.stateful.clients.network import Request
 from wavetank.stateful.clients.node_operations import checked_count
 from wavetank.stateful.execution.faults import heal_faults, inject_extra_fault
 from wavetank.stateful.execution.operations import take_extra_operation
 from wavetank.stateful.pass_warnings import note_call
-from wavetank.stateful.runtime.rule_calls import rule_calls
+from wavetank.stateful.runtime.rule_calls import ClientCall, rule_calls
 from wavetank.stateful.uses import Use
 
 if TYPE_CHECKING:
@@ -79,10 +80,9 @@ class EtcdAnswer:
         return not self.error
 
 
-def _lost_reply(etcdctl: Etcdctl, _: object) -> EtcdAnswer:
-    execution = etcdctl._execution
-    execution.time.run_for(COMMAND_TIMEOUT_SECONDS)
-    return EtcdAnswer(DEADLINE_EXCEEDED)
+def _as_request(call: ClientCall) -> Request[EtcdAnswer]:
+    timed_out = EtcdAnswer(DEADLINE_EXCEEDED)
+    return Request(call.send, lambda *_: timed_out, COMMAND_TIMEOUT_SECONDS, failures=())
 
 
 class _AnswerOnSlice(WatchedState):
@@ -123,7 +123,7 @@ def _watched(etcdctl: Etcdctl, answer: EtcdAnswer) -> Any:
     return _AnswerOnSlice(answer, watcher, execution.machine._wavetank_test.cluster.setups)
 
 
-@rule_calls("etcdctl", _lost_reply, _lost_reply, _watched)
+@rule_calls("etcdctl", _as_request, _watched)
 class Etcdctl:
     """Operates the etcd of a ``FullMachine``.
 

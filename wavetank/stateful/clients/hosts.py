@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from itertools import count
 from typing import TYPE_CHECKING, Any
 
@@ -22,10 +22,11 @@ from wavetank.model.cluster.host_operations import (
 )
 from wavetank.model.cluster.host_status import HostStatus, host_status
 from wavetank.model.cluster.hosts import all_hosts, has_hosts, is_removed, topology_of
+from wavetank.stateful.clients.network import Request
 from wavetank.stateful.clients.node_operations import checked_count
 from wavetank.stateful.execution.operations import take_extra_operation
 from wavetank.stateful.pass_warnings import note_call
-from wavetank.stateful.runtime.rule_calls import only_observes, rule_calls
+from wavetank.stateful.runtime.rule_calls import ClientCall, rule_calls, sends_no_request
 from wavetank.stateful.uses import Use
 
 if TYPE_CHECKING:
@@ -52,15 +53,15 @@ class HostAnswer:
         return not self.error
 
 
-def _lost_reply(_: Hosts, answer: HostAnswer) -> HostAnswer:
-    return HostAnswer(answer.host, "the request timed out")
+def _as_request(call: ClientCall) -> Request[HostAnswer]:
+    def timed_out(lost: HostAnswer | None, _seconds: float) -> HostAnswer:
+        named = call.arguments.get("host") or call.arguments.get("name", "")
+        return HostAnswer(named if lost is None else lost.host, "the request timed out")
+
+    return Request(call.send, timed_out)
 
 
-def _lost_request(hosts: Hosts, arguments: Mapping[str, Any]) -> HostAnswer:
-    return _lost_reply(hosts, HostAnswer(arguments.get("host") or arguments.get("name", "")))
-
-
-@rule_calls("hosts", _lost_reply, _lost_request)
+@rule_calls("hosts", _as_request)
 class Hosts:
     """Operates the hosts of a ``FullMachine``'s control plane and of its etcd.
 
@@ -124,24 +125,24 @@ class Hosts:
         """Delete a host, its disk, and its Node if it is one. Its member stays in etcd's list."""
         return self._perform(RemoveHost(self._known(host)))
 
-    @only_observes
+    @sends_no_request
     def wait_until_booted(self, host: str, *, within: int = 600) -> HostAnswer:
         """Let time pass until a host has booted. The answer is false after ``within`` seconds."""
         return self._wait(host, within, "has booted", lambda status: status.has_booted)
 
-    @only_observes
+    @sends_no_request
     def wait_until_ready(self, host: str, *, within: int = 600) -> HostAnswer:
         """Let time pass until a host is ready. The answer is false after ``within`` seconds."""
         self._note_readiness()
         return self._wait(host, within, "is ready", lambda status: status.is_ready)
 
-    @only_observes
+    @sends_no_request
     def status(self, host: str) -> HostStatus:
         """Return whether a host has power, has booted and is ready, and which member it runs."""
         self._note_readiness()
         return host_status(self._plane, self._known(host))
 
-    @only_observes
+    @sends_no_request
     def is_ready(self, host: str) -> bool:
         """Return whether a host's etcd member, API server and controllers all work now."""
         self._note_readiness()
@@ -151,7 +152,7 @@ class Hosts:
             report_failed_call(FAILED_HOST_CALL, state, f"host {host} is not ready", host)
         return is_ready
 
-    @only_observes
+    @sends_no_request
     def names(self, role: str = "control-plane") -> tuple[str, ...]:
         """Return the hosts that are not removed, oldest first; with ``"etcd"``, external etcd's."""
         return tuple(each.name for each in self._present(role))

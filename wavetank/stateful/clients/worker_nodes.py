@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
 from attrs import frozen
@@ -20,10 +20,11 @@ from wavetank.model.cluster.worker_operations import (
 )
 from wavetank.model.cluster.worker_status import WorkerStatus, worker_status
 from wavetank.model.controllers.topology_hints import CONTROL_PLANE_LABELS
+from wavetank.stateful.clients.network import Request
 from wavetank.stateful.clients.node_operations import checked_count
 from wavetank.stateful.execution.operations import take_extra_operation
 from wavetank.stateful.pass_warnings import note_call
-from wavetank.stateful.runtime.rule_calls import only_observes, rule_calls
+from wavetank.stateful.runtime.rule_calls import ClientCall, rule_calls, sends_no_request
 from wavetank.stateful.uses import Use
 
 if TYPE_CHECKING:
@@ -48,15 +49,14 @@ class WorkerAnswer:
         return not self.error
 
 
-def _lost_reply(_: Workers, answer: WorkerAnswer) -> WorkerAnswer:
-    return WorkerAnswer(answer.node, _TIMEOUT)
+def _as_request(call: ClientCall) -> Request[WorkerAnswer]:
+    def timed_out(lost: WorkerAnswer | None, _seconds: float) -> WorkerAnswer:
+        return WorkerAnswer(call.arguments["node"] if lost is None else lost.node, _TIMEOUT)
+
+    return Request(call.send, timed_out)
 
 
-def _lost_request(_: Workers, arguments: Mapping[str, Any]) -> WorkerAnswer:
-    return WorkerAnswer(arguments["node"], _TIMEOUT)
-
-
-@rule_calls("workers", _lost_reply, _lost_request)
+@rule_calls("workers", _as_request)
 class Workers:
     """Reboots, shuts down and powers on the nodes that are not hosts of the control plane.
 
@@ -89,12 +89,12 @@ class Workers:
         """Begin to boot a node that is shut down."""
         return self._perform(PowerOnWorker(self._known(node)))
 
-    @only_observes
+    @sends_no_request
     def wait_until_booted(self, node: str, *, within: int = 600) -> WorkerAnswer:
         """Let time pass until a node has booted. The answer is false after ``within`` seconds."""
         return self._wait(node, within, "has booted", lambda status: status.has_booted)
 
-    @only_observes
+    @sends_no_request
     def wait_until_ready(self, node: str, *, within: int = 600) -> WorkerAnswer:
         """Let time pass until a node is ready. The answer is false after ``within`` seconds.
 
@@ -102,12 +102,12 @@ class Workers:
         """
         return self._wait(node, within, "is ready", lambda status: status.is_ready)
 
-    @only_observes
+    @sends_no_request
     def status(self, node: str) -> WorkerStatus:
         """Return whether a node has power, has booted and is ready, and how often it has booted."""
         return worker_status(self._plane, self._known(node))
 
-    @only_observes
+    @sends_no_request
     def is_ready(self, node: str) -> bool:
         """Return whether a node's kubelet works now, and its Node is Ready. It may be cordoned."""
         is_ready = worker_status(self._plane, self._known(node)).is_ready
@@ -116,7 +116,7 @@ class Workers:
             report_failed_call(FAILED_WORKER_CALL, state, f"node {node} is not ready", node)
         return is_ready
 
-    @only_observes
+    @sends_no_request
     def names(self) -> tuple[str, ...]:
         """Return the nodes that are not removed and have no control-plane role, oldest first."""
         plane = self._plane

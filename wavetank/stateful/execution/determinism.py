@@ -54,15 +54,14 @@ class DeterminismCheck:
         except Exception:  # the user's arguments cannot be compared, so they may differ
             return ""
         for number, call in enumerate(log.records, 1):
-            history = hash((history, call.second, call.steps))
+            history = hash((history, call.second, call.steps, *call.injected))
             if call.is_interruption:
-                history = hash((history, *call.injected))
                 continue
             name = method_of(call.name) if has_clients else call.name
             text = f"{name} on line {call.site[-1].number}" if call.site else name
             if found := self._compare_call(history, number, text):
                 return found
-            history = hash((history, bool(call.error), *call.injected))
+            history = hash((history, bool(call.error)))
         if log.seconds is None:  # it was cut short
             return ""
         history = hash((history, log.seconds, len(execution.run.actions)))

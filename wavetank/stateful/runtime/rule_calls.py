@@ -1,8 +1,7 @@
 """Decorators for the methods that a user's rule calls, such as ``kubectl.scale``.
 
 Each such call is an injection point. Before it, and while it waits, the search can inject a fault.
-In a procedure, it can also lose the request or the reply. ``execution/rule_run.py`` decides which
-of these happens, and the client says here what its caller then gets.
+In a procedure, it can also lose the request or the reply (``clients/network.py``).
 
 The wrapper must stay outside ``execution/``: ``core/traces/objects_read.py`` takes a query below a
 frame of that package for the simulator's, and leaves it out of a failure's cause.
@@ -13,21 +12,48 @@ from __future__ import annotations
 import re
 import sys
 from collections.abc import Callable, Mapping
-from functools import wraps
+from functools import partial, wraps
 from inspect import isfunction, signature
 from itertools import takewhile
 from typing import Any, TypeAlias, TypeVar
 
+from attrs import frozen
+
+from wavetank.stateful.clients.network import Request, exchange
 from wavetank.stateful.user_code.call_sites import CallName
+from wavetank.stateful.user_code.snapshots import copy_containers
 
 F = TypeVar("F", bound=Callable[..., Any])
 C = TypeVar("C", bound=type)
 
-LostReply: TypeAlias = Callable[[Any, Any], Any]
-"""Given the client and the true result, returns the timeout that the caller gets instead."""
 
-LostRequest: TypeAlias = Callable[[Any, Mapping[str, Any]], Any]
-"""Given the client and the arguments by name, returns the timeout of a call without effect."""
+@frozen
+class ClientCall:
+    """A call of a client's ``method``."""
+
+    method: Callable[..., Any]
+    client: Any
+    args: tuple[Any, ...]
+    kwargs: dict[str, Any]
+
+    @property
+    def arguments(self) -> Mapping[str, Any]:
+        """The arguments that the caller has passed, by name."""
+        return signature(self.method).bind(self.client, *self.args, **self.kwargs).arguments
+
+    def send(self) -> Any:
+        """Run the method."""
+        __tracebackhide__ = True
+        return self.method(self.client, *self.args, **self.kwargs)
+
+    def for_later(self, client: Any) -> Callable[[], Any]:
+        """Return what runs the method on a client, even if the caller reuses its arguments."""
+        args = copy_containers(list(self.args))
+        return partial(self.method, client, *args, **copy_containers(self.kwargs))
+
+
+AsRequest: TypeAlias = Callable[[ClientCall], Request[Any]]
+"""Says how a call of a client can time out."""
 
 ResultView: TypeAlias = Callable[[Any, Any], Any]
 """Given the client and the result, returns what the caller gets if nothing is lost."""
@@ -43,15 +69,11 @@ def _unchanged(_client: Any, result: Any) -> Any:
 
 
 def rule_call(
-    method: F,
-    prefix: str = "",
-    lost_reply: LostReply | None = None,
-    lost_request: LostRequest | None = None,
-    view: ResultView = _unchanged,
+    method: F, prefix: str = "", as_request: AsRequest | None = None, view: ResultView = _unchanged
 ) -> F:
     """Make the calls of a method injection points. A report names them with the ``prefix``.
 
-    Without ``lost_reply`` its reply is never lost, and without ``lost_request`` its request.
+    Without ``as_request``, they send nothing that the network could lose.
     """
 
     @wraps(method)
@@ -65,61 +87,40 @@ def rule_call(
         name = _name_of_call(prefix + method.__name__, args, kwargs)
         with rule_run.making_call(name, sys._getframe(1)) as record:
             record.note_arguments(args, kwargs)
-            if lost_request and rule_run.loses_request():
-                arguments = signature(method).bind(self, *args, **kwargs).arguments
-                return rule_run.noted(lost_request(self, arguments))
-            result = method(self, *args, **kwargs)
-            is_reply_lost = rule_run.note_result(result, has_reply=lost_reply is not None)
-            if lost_reply and is_reply_lost:
-                return rule_run.noted(lost_reply(self, result))
+            if as_request is None:
+                result = method(self, *args, **kwargs)
+                rule_run.note_result(result)
+            else:
+                result = exchange(execution, as_request(ClientCall(method, self, args, kwargs)))
             return view(self, result)
 
     return call  # type: ignore[return-value]
 
 
 def rule_calls(
-    prefix: str,
-    lost_reply: LostReply,
-    lost_request: LostRequest | None = None,
-    view: ResultView = _unchanged,
+    prefix: str, as_request: AsRequest, view: ResultView = _unchanged
 ) -> Callable[[C], C]:
     """Apply :func:`rule_call` to the public methods of a client, which has an ``_execution``.
 
-    A method can replace ``lost_request`` with :func:`on_lost_request`. One that is already wrapped,
-    such as a context manager, is left as it is.
+    One that is already wrapped, such as a context manager, is left as it is.
     """
 
     def decorate(cls: C) -> C:
         for name, method in list(vars(cls).items()):
             is_public = isfunction(method) and not name.startswith("_")
-            if is_public and hasattr(method, "only_observes"):
+            if is_public and hasattr(method, "sends_no_request"):
                 setattr(cls, name, rule_call(method, f"{prefix}."))
             elif is_public and not hasattr(method, "__wrapped__"):
-                timeout = getattr(method, "lost_request", lost_request)
-                setattr(cls, name, rule_call(method, f"{prefix}.", lost_reply, timeout, view))
+                setattr(cls, name, rule_call(method, f"{prefix}.", as_request, view))
         return cls
 
     return decorate
 
 
-def only_observes(method: F) -> F:
-    """Mark a method of a client that only looks or polls, and so has no reply to lose."""
-    vars(method)["only_observes"] = True
+def sends_no_request(method: F) -> F:
+    """Mark a method of a client that only looks, polls or sets up the simulation."""
+    vars(method)["sends_no_request"] = True
     return method
-
-
-def on_lost_request(lost_request: LostRequest | None) -> Callable[[F], F]:
-    """Give one method of a client its own result for a lost request."""
-
-    def mark(method: F) -> F:
-        vars(method)["lost_request"] = lost_request
-        return method
-
-    return mark
-
-
-sends_no_request = on_lost_request(None)
-"""Marks a method that stands for no request, and so always takes effect."""
 
 
 def _name_of_call(method: str, args: tuple[Any, ...], kwargs: Mapping[str, Any]) -> CallName:

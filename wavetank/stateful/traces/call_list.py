@@ -11,7 +11,7 @@ from attrs import evolve
 
 from wavetank.core.output.brief import detail, with_brief
 from wavetank.core.secrets.secret_texts import hide_in_message
-from wavetank.core.traces.places import Injection, When
+from wavetank.core.traces.places import Injection, Interruption, When
 from wavetank.invariants.plurals import format_count
 from wavetank.report.step_text import omit_rows, truncate_line
 from wavetank.stateful.execution.call_records import NOT_RETURNED, CallRecord
@@ -134,17 +134,23 @@ def _format(call: CallRecord, file: str, width: int) -> Iterator[str]:
     def mark(injection: Injection) -> str:
         place = injection.place
         when = f", {place.second:,} s into that call" if place.when is When.DURING else ""
-        return f"{'>>>':>7}  injected: {injection.describe_event()}{when}"
+        event = injection.describe_event() + when + injection.describe_timeout()
+        return f"{'>>>':>7}  injected: {event}"
 
     if call.is_interruption:
         yield f"{'>>>':>7}  {call.describe_interruption()}"
         return
-    yield from (mark(each) for each in call.injected if each.place.when is When.BEFORE)
+    earlier = [
+        each
+        for each in call.injected
+        if each.place.when is When.BEFORE or each.event is Interruption.LATE_WRITE
+    ]
+    yield from map(mark, earlier)
     result = call.result and f" -> {call.result}"
     second = f"{call.second:.{max(4 - len(str(int(call.second))), 0)}f}"  # fits the column
     second = second.rstrip("0").rstrip(".") if "." in second else second
     yield f"{second:>5} s  {_position(call, file):<{width}}  {call}{result}"
-    yield from (mark(each) for each in call.injected if each.place.when is not When.BEFORE)
+    yield from (mark(each) for each in call.injected if each not in earlier)
 
 
 def _loop_key(call: CallRecord) -> Hashable:

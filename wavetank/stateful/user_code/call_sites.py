@@ -85,6 +85,11 @@ def describe_injection(injection: Injection, site: CallSite, *, is_second_run: b
     line = f"line {site[0].number}"
     if injection.event is Interruption.LOST_REQUEST:
         where = f"when {line} calls {place.call}, which fails without an effect"
+    elif injection.event is Interruption.LATE_WRITE:
+        event = f"the request of {line} arrives late"
+        where = f"{place.when.value} {place.call}"
+    elif injection.event in (Interruption.BROKEN_WATCH, Interruption.LAG):
+        where = f"when {line} calls {place.call}"
     elif injection.event is Interruption.DELAYS:
         where = f"from {place.call} on {line} onwards"
     elif place.when is When.BEFORE:
@@ -102,7 +107,7 @@ def describe_injection(injection: Injection, site: CallSite, *, is_second_run: b
         details.append(f"after {format_count(place.number - 1, 'such call')}")
     if is_second_run:
         details.append("in the second run")
-    return ", ".join((f"{event} {where}", *details))
+    return ", ".join((f"{event} {where}", *details)) + injection.describe_timeout()
 
 
 def describe_error(error: BaseException, rule: CodeType | None) -> str:

@@ -1,0 +1,112 @@
+"""The network between a procedure and its servers. Every client sends its requests through it.
+
+In a procedure with ``lost_replies``, the search loses one request or reply, or breaks one watch.
+A lost write may still arrive (``execution/late_writes.py``).
+
+This module must stay outside ``execution/``, for the reason that ``runtime/rule_calls.py`` gives.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from math import inf
+from typing import TYPE_CHECKING, Any, Generic, TypeVar
+
+from attrs import frozen
+
+from wavetank.core.traces.places import MAX_LATE_SECONDS, Interruption, Place, When
+
+if TYPE_CHECKING:
+    from wavetank.stateful.execution.execution import Execution
+
+T = TypeVar("T")
+
+QUICK_FAILURE_SECONDS = 1
+"""The time in which a request fails if its connection breaks."""
+
+SLOW_FAILURE_SECONDS = 34
+"""The time after which kube-apiserver gives up a write (``requestTimeoutUpperBound`` in
+``apiserver/pkg/endpoints/handlers/rest.go``).
+"""
+
+
+@frozen
+class Request(Generic[T]):
+    """A request, and the ways in which it can time out.
+
+    - ``send``: performs it, and returns the reply. A false reply is never lost.
+    - ``timed_out``: returns the caller's result. It gets the lost reply, or None if the request was
+      lost, and the seconds that the failure takes.
+    - ``timeout``: the seconds after which the caller gives up.
+    - ``failures``: those after which the server or a proxy may give up, shortest first.
+    - ``send_late``: for a write, performs it after its caller has given up.
+    - ``is_awaited``: the caller waits for the result. Otherwise ``timed_out`` is called at once.
+    """
+
+    send: Callable[[], T]
+    timed_out: Callable[[T | None, float], T]
+    timeout: float = inf
+    failures: tuple[float, ...] = (QUICK_FAILURE_SECONDS, SLOW_FAILURE_SECONDS)
+    send_late: Callable[[], object] | None = None
+    is_awaited: bool = True
+
+    def failure_seconds(self) -> list[float]:
+        """Return each time that a failure can take, shortest first."""
+        return sorted({min(each, self.timeout) for each in self.failures}) or [self.timeout]
+
+
+def exchange(execution: Execution[Any], request: Request[T]) -> T:
+    """Send the request of a rule's present call, and return what the caller gets."""
+    __tracebackhide__ = True
+    rule_run = execution.rule_run
+    assert rule_run is not None
+    may_lose_request = rule_run.may_lose and not execution.kubectl.expects_rejection
+    if may_lose_request and (lost := rule_run.inject(Interruption.LOST_REQUEST, When.BEFORE)):
+        seconds = _planned_seconds(request, lost)
+        if lost.second and request.send_late is not None:
+            rule_run.hold_write(request.send_late, seconds + lost.second)
+        return time_out(execution, request, seconds)
+
+    steps = len(execution.run.actions)
+    reply = request.send()
+    has_acted = len(execution.run.actions) > steps
+    may_lose_reply = has_acted and rule_run.may_lose and bool(reply)
+    if may_lose_reply and (lost := rule_run.inject(Interruption.LOST_REPLY, When.AFTER)):
+        return time_out(execution, request, _planned_seconds(request, lost), reply)
+
+    rule_run.note_result(reply)
+    # A place stores no length that only the caller decides, so that an edit can change it.
+    lengths = request.failure_seconds() if request.failures else [0]
+    for seconds in lengths:
+        if may_lose_reply:
+            rule_run.offer(Interruption.LOST_REPLY, When.AFTER, pause=seconds)
+        if may_lose_request:
+            # kubectl sends no write if there is nothing to change. A slow failure ends a write.
+            may_arrive = has_acted and request.send_late is not None and seconds == lengths[0]
+            late = MAX_LATE_SECONDS if may_arrive else 0
+            rule_run.offer(Interruption.LOST_REQUEST, When.BEFORE, second=late, pause=seconds)
+    return reply
+
+
+def time_out(
+    execution: Execution[Any], request: Request[T], seconds: float, reply: T | None = None
+) -> T:
+    """Let the present call fail after that many seconds. Other clients go on meanwhile."""
+    __tracebackhide__ = True
+    assert execution.rule_run is not None
+    if seconds and request.is_awaited:
+        execution.time.run_for(seconds)
+    return execution.rule_run.noted(request.timed_out(reply, seconds))
+
+
+def breaks_watch(execution: Execution[Any]) -> bool:
+    """Return whether the watch that the present call reads breaks, and its new events are lost."""
+    rule_run = execution.rule_run
+    if rule_run is None or not rule_run.may_lose:
+        return False
+    rule_run.offer(Interruption.BROKEN_WATCH, When.BEFORE)
+    return rule_run.inject(Interruption.BROKEN_WATCH, When.BEFORE) is not None
+
+
+def _planned_seconds(request: Request[Any], place: Place) -> float:
+    return min(place.pause, request.timeout) if request.failures else request.timeout
