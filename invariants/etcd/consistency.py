@@ -30,7 +30,7 @@ from wavetank.invariants.invariant import history
 from wavetank.model.etcd.call import INTERNAL_CLIENT_NAME, InFlightCall
 from wavetank.model.etcd.cluster import EtcdState
 from wavetank.model.etcd.errors import REVISION_COMPACTED
-from wavetank.model.etcd.lease_requests import LeaseRequest, LeaseTimeToLiveReply
+from wavetank.model.etcd.lease_requests import LeaseLeases, LeaseRequest, LeaseTimeToLiveReply
 from wavetank.model.etcd.observed import Executed, GaveUp, Invoked, Returned
 from wavetank.model.etcd.requests import (
     Compact,
@@ -222,7 +222,8 @@ def serializable_reads_return_consistent_snapshot(
     nothing: None, seen: Returned, past: KeysByRevision
 ) -> Generator[str, None, None]:
     """A serializable read may be stale, but returns a consistent snapshot of some past revision."""
-    if seen.request.is_serializable and not was_rejected_early(seen.result):
+    reads_keys = not isinstance(seen.request.request, LeaseLeases)  # leases have no revisions
+    if seen.request.is_serializable and reads_keys and not was_rejected_early(seen.result):
         has_existed = seen.result.revision in past
         if not has_existed or seen.result != _expected_read_reply(seen, past):
             yield (

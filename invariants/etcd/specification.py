@@ -333,7 +333,7 @@ def _apply_lease_request(
 
 
 def _apply_compaction(state: KeySpace, revision: int) -> tuple[KeySpace, Reply]:
-    if revision <= state.compact_revision:
+    if revision <= (state.compact_revision or -1):  # the first compaction may be at 0
         return state, Refused(state.revision, REVISION_COMPACTED)
     if revision > state.revision:
         return state, Refused(state.revision, FUTURE_REVISION)

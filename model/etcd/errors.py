@@ -50,6 +50,7 @@ NOT_A_LEARNER = "etcdserver: can only promote a learner member"
 LEARNER_NOT_READY = "etcdserver: can only promote a learner member which is in sync with leader"
 TOO_MANY_LEARNERS = "etcdserver: too many learner members in cluster"
 NOT_SUPPORTED_FOR_LEARNER = "etcdserver: rpc not supported for learner"
+NO_LEADER = "etcdserver: no leader"
 NOT_LEADER = "etcdserver: not leader"
 BAD_TRANSFEREE = "etcdserver: bad leader transferee"
 
@@ -97,6 +98,7 @@ GRPC_CODES: Mapping[str, str] = {
     LEARNER_NOT_READY: "FAILED_PRECONDITION",
     TOO_MANY_LEARNERS: "FAILED_PRECONDITION",
     NOT_SUPPORTED_FOR_LEARNER: "UNAVAILABLE",
+    NO_LEADER: "UNAVAILABLE",
     NOT_LEADER: "FAILED_PRECONDITION",
     BAD_TRANSFEREE: "FAILED_PRECONDITION",
 }

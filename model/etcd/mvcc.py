@@ -249,7 +249,7 @@ class Store:
         return self.history.after(revision, _revision, until)
 
     def _why_not_compact(self, revision: int) -> str:
-        if revision <= self.compact_revision:
+        if revision <= (self.compact_revision or NEVER_COMPACTED):
             return REVISION_COMPACTED
         return FUTURE_REVISION if revision > self.revision else ""
 

@@ -7,6 +7,7 @@ point; a value can be any hashable object.
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Iterator
 from typing import Any
 
@@ -265,9 +266,11 @@ def describe_key_range(request: OfKeyRange | Compare) -> str:
 
 def prefix_range(prefix: str) -> tuple[str, str]:
     """Return the ``key`` and ``range_end`` that select a prefix (``WithPrefix``)."""
-    if not prefix:
-        return FROM_KEY_RANGE_END, FROM_KEY_RANGE_END
-    return prefix, prefix[:-1] + chr(ord(prefix[-1]) + 1)
+    stem = prefix.rstrip(chr(sys.maxunicode))
+    if not stem:
+        return prefix or FROM_KEY_RANGE_END, FROM_KEY_RANGE_END
+    following = chr(ord(stem[-1]) + 1).replace("\ud800", "\ue000")  # UTF-8 has no surrogates
+    return prefix, stem[:-1] + following
 
 
 def is_read_only(request: Request) -> bool:
@@ -285,14 +288,18 @@ def is_read_only(request: Request) -> bool:
 
 
 def is_serializable(request: Request) -> bool:
-    """Return whether the request has only serializable reads, so the local store may serve it."""
+    """Return whether a member serves the request from its own store.
+
+    That includes a transaction with only compares, but none with a nested one
+    (``IsTxnSerializable`` in server/etcdserver/txn/txn.go).
+    """
     match request:
         case Range():
             return request.serializable
         case Txn():
             operations = (*request.success, *request.failure)
-            return bool(operations) and all(is_serializable(each) for each in operations)
-    return False
+            return all(isinstance(each, Range) and each.serializable for each in operations)
+    return isinstance(request, LeaseLeases)
 
 
 # -- replies ----------------------------------------------------------------------------------

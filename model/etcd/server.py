@@ -214,7 +214,8 @@ def read_locally(server: Server, call: InFlightCall) -> Server:
     _, reply = apply_call(server.store, call)
     if server.lessor and isinstance(reply, LeaseTimeToLiveReply) and reply.id in server.lessor:
         exists = reply.id in server.store.leases  # the lessor learns of a revocation later
-        reply = evolve(reply, ttl=server.lessor[reply.id].left) if exists else reply
+        whole_seconds = max(server.lessor[reply.id].left - 1, 0)  # etcd rounds down
+        reply = evolve(reply, ttl=whole_seconds) if exists else reply
     return evolve(server, answers=(*server.answers, (call, reply)))
 
 

@@ -30,8 +30,8 @@ class Place:
 
     ``second`` is the time for which the call has waited, if the place is ``DURING`` it.
     ``BEFORE`` it, that is the length of a delay, the time for which a lost write may still arrive,
-    or the number of writes that a follower lacks. ``pause`` is the length of a client's pause, or
-    the time after which a call fails if its request or reply is lost.
+    or the number of writes that a follower lacks. ``pause`` is the length of a client's pause or of
+    a lag, or the time after which a call fails if its request or reply is lost.
     The call of a client has no arguments, as in ``etcd.put in client 2``.
     """
 
@@ -74,6 +74,9 @@ LOSS_EVENTS = (Interruption.LOST_REPLY, Interruption.LOST_REQUEST, Interruption.
 MAX_LATE_SECONDS = 30
 """The longest time after its timeout at which a write takes effect."""
 
+MAX_LAG_SECONDS = 0.1
+"""How long a healthy follower can lack a write: etcd's ``--heartbeat-interval``."""
+
 MAX_DELAY_SECONDS = 2
 """The longest time between two calls of a procedure."""
 
@@ -114,11 +117,14 @@ class Injection:
         writes = "the last write" if second == 1 else f"the last {second} writes"
         return _SENTENCES[self.event].format(second, client=client, pause=pause, writes=writes)
 
-    def describe_timeout(self) -> str:
-        """Return the end of a sentence about a lost request or reply, or ""."""
-        if self.event in LOSS_EVENTS and self.place.pause:
-            return f"; the call fails after {format_seconds(self.place.pause)} s"
-        return ""
+    def describe_length(self) -> str:
+        """Return the end of a sentence about a timeout or a lag that has a length, or ""."""
+        if not self.place.pause:
+            return ""
+        seconds = format_seconds(self.place.pause)
+        if self.event is Interruption.LAG:
+            return f"; it stays behind for up to {seconds} s"
+        return f"; the call fails after {seconds} s" if self.event in LOSS_EVENTS else ""
 
 
 @frozen

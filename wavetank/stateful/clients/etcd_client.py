@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from copy import copy
+from math import inf
 from pathlib import Path
 from typing import Any, Literal, TypedDict, TypeVar, Unpack
 
@@ -11,9 +12,10 @@ from attrs import frozen
 
 from wavetank.core.errors import BadInput, require_known, short_repr
 from wavetank.core.traces.codec import from_json_data, to_json_data
+from wavetank.model.etcd.client import WatchSubscription
 from wavetank.model.etcd.client_actions import GiveUp
 from wavetank.model.etcd.cluster import EtcdState
-from wavetank.model.etcd.errors import EMPTY_WATCH_RANGE
+from wavetank.model.etcd.errors import EMPTY_WATCH_RANGE, NO_LEADER
 from wavetank.model.etcd.lease_requests import (
     LeaseGrant,
     LeaseGrantReply,
@@ -47,6 +49,7 @@ from wavetank.model.etcd.requests import (
     Range,
     RangeReply,
     Refused,
+    Reply,
     Txn,
     TxnReply,
     is_read_only,
@@ -54,9 +57,11 @@ from wavetank.model.etcd.requests import (
     prefix_range,
 )
 from wavetank.model.etcd.ticks import needs_ticks
+from wavetank.model.etcd.validation import request_validation_error
 from wavetank.model.etcd.watch_stream import WatchCreate, WatchResponse, is_empty_watch_range
 from wavetank.model.semantic_types import MemberId
-from wavetank.stateful.clients.network import Request
+from wavetank.stateful.clients.network import Request, breaks_watch
+from wavetank.stateful.clients.stale_reads import stale_reply
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.runtime.rule_calls import ClientCall, rule_call, rule_calls
 from wavetank.stateful.runtime.seconds import is_duration
@@ -67,6 +72,13 @@ R = TypeVar("R")
 
 MAX_ELECTION_SECONDS = 60
 """The time in which members without a fault elect a leader. It usually takes one or two."""
+
+NO_LEADER_SECONDS = 3
+"""A member ends the watches that require a leader after three election timeouts without one
+(``monitorLeader`` in server/etcdserver/api/v3rpc/interceptor.go).
+"""
+
+BROKEN_CONNECTION = "the connection is broken"
 
 _READS = ("get", "lease_time_to_live", "lease_leases", "watch")
 
@@ -186,7 +198,8 @@ class EtcdClient:
     ) -> TxnReply | EtcdError:
         """Run ``success`` if all ``compares`` hold, and otherwise ``failure``, atomically.
 
-        The response is true in both cases, and its ``succeeded`` distinguishes them.
+        The response is true in both cases, and its ``succeeded`` distinguishes them. Without
+        any operation, a transaction is answered like a serializable read, and so can be stale.
         """
         return self._send("txn", _transaction(compares, success, failure), TxnReply)
 
@@ -210,11 +223,11 @@ class EtcdClient:
     def lease_time_to_live(
         self, lease: int, *, keys: bool = False
     ) -> LeaseTimeToLiveReply | EtcdError:
-        """Read the seconds that a lease has left, or -1 if it has ended."""
+        """Read the whole seconds that a lease has left, or -1 if it has ended."""
         return self._send("lease_time_to_live", LeaseTimeToLive(lease, keys), LeaseTimeToLiveReply)
 
     def lease_leases(self) -> LeaseLeasesReply | EtcdError:
-        """List the IDs of all leases."""
+        """List the IDs of all leases, as a serializable read."""
         return self._send("lease_leases", LeaseLeases(), LeaseLeasesReply)
 
     def watch(
@@ -226,10 +239,15 @@ class EtcdClient:
         start_revision: int = 0,
         prev_kv: bool = False,
         filters: Iterable[str] = (),
+        resume: bool = True,
+        require_leader: bool = False,
     ) -> EtcdWatch | EtcdError:
         """Watch a key or a range, from ``start_revision`` or else from its member's next revision.
 
-        ``filters`` are the kinds of event to leave out: ``put`` or ``delete``.
+        ``filters`` are the kinds of event to leave out: ``put`` or ``delete``. With
+        ``resume=False``, the watch ends if its member goes down, and it can break in a procedure
+        with ``lost_replies``. With ``require_leader``, a member without a leader rejects it, and
+        ends it after three seconds.
         """
         _require_at_least("etcd.watch: start_revision", start_revision, 0)
         key, range_end = _key_range("watch", key, range_end, prefix)
@@ -240,11 +258,16 @@ class EtcdClient:
         if is_empty_watch_range(key, range_end):
             return EtcdError(EMPTY_WATCH_RANGE)
         self._note_contents("watch", request)
+        if require_leader:
+            self._await_harmless_election()
         if (server := self._connect(self._deadline(), is_local=True)) is None:
             return TIMED_OUT
+        if require_leader and not self._state.group.running(server).leader:
+            return EtcdError(NO_LEADER)
         number = self._state.watched + 1
         self._execution.advance(OpenOwnWatch(self._name, server, f"t{number}", request), as_is=True)
-        return EtcdWatch(self, number)
+        self._execution.follower_lag.note_current(server)
+        return EtcdWatch(self, number, resumes=resume, requires_leader=require_leader)
 
     @property
     def _state(self) -> EtcdState:
@@ -271,7 +294,7 @@ class EtcdClient:
             aside._execution = execution.scratch_copy()
             return aside._send(method, request, expected)
         self._note_contents(method, request)
-        is_local = is_serializable(request)
+        is_local = is_serializable(request) or bool(request_validation_error(request))
         if not is_local:
             self._await_harmless_election()
         deadline = self._deadline()
@@ -280,14 +303,7 @@ class EtcdClient:
         clients = execution.running_clients
         task = None if clients is None or self._is_late else clients.running
         name = self._name if task is None else f"{task.name} of concurrently"
-        with execution.as_one_step():  # the user's records lack the outcome until the call returns
-            call = next_own_call_id(self._state)
-            execution.advance(SendOwnRequest(name, server, request), as_is=True)
-            execution.advance_if_enabled(Replicate(), as_is=True)
-            self._wait(lambda: call in self._state.client(name).answers, deadline)
-            while call in self._state.client(name).calls:
-                execution.advance(GiveUp(name), as_is=True)
-            reply = self._state.client(name).answers.get(call)
+        reply = self._reply_of(server, name, request, deadline)
         if reply is None:
             return TIMED_OUT
         if isinstance(reply, Refused):
@@ -302,6 +318,26 @@ class EtcdClient:
                 clients.pauses.note_lease_owner(reply.id, task.client)
         assert isinstance(reply, expected)
         return reply
+
+    def _reply_of(
+        self, server: MemberId, name: str, request: OwnRequest, deadline: float
+    ) -> Reply | None:
+        """Send a request as the model's client ``name``. Return None if it times out."""
+        execution = self._execution
+        if not is_read_only(request):
+            execution.follower_lag.note_write(self._state, execution.time.now)
+        is_local_read = is_serializable(request) and not request_validation_error(request)
+        if is_local_read and (stale := stale_reply(execution, server, request)) is not None:
+            return stale
+        with execution.as_one_step():  # the user's records lack the outcome until the call returns
+            call = next_own_call_id(self._state)
+            execution.advance(SendOwnRequest(name, server, request), as_is=True)
+            execution.advance_if_enabled(Replicate(), as_is=True)
+            self._wait(lambda: call in self._state.client(name).answers, deadline)
+            while call in self._state.client(name).calls:
+                execution.advance(GiveUp(name), as_is=True)
+            execution.follower_lag.note_current(server)
+            return self._state.client(name).answers.get(call)
 
     def _note_contents(self, method: str, request: OwnRequest | WatchCreate) -> None:
         """Let the report of a race show what a client has sent."""
@@ -354,13 +390,27 @@ class EtcdClient:
 
 
 class EtcdWatch:
-    """An open watch. If its member goes down, it resumes on another one, and misses no event."""
+    """An open watch. If its member goes down, it resumes on another one, and misses no event.
 
-    def __init__(self, client: EtcdClient, number: int) -> None:
+    The options ``resume`` and ``require_leader`` of ``watch`` let it end instead.
+    """
+
+    def __init__(
+        self, client: EtcdClient, number: int, *, resumes: bool, requires_leader: bool
+    ) -> None:
         self._client = client
         self._execution = client._execution
         self._number = number
+        self._resumes = resumes
+        self._requires_leader = requires_leader
         self._polled = 0
+        self._revision = 0
+        self._leader_deadline = inf
+        self._cancel_reason = ""
+        self._last_subscription: WatchSubscription | None = None
+        schedule = self._execution.time.raft_schedule
+        if schedule is not None and (requires_leader or not resumes):
+            schedule.call_after_each_step(self._observe_member)
 
     def __bool__(self) -> Literal[True]:  # lets a type checker rule out an error
         return True
@@ -372,38 +422,102 @@ class EtcdWatch:
     def poll(self, timeout: float = 0) -> WatchResponse:
         """Return the ``events`` since the last poll. Wait up to ``timeout`` seconds for the first.
 
-        The response is ``canceled`` if the watch has ended, and has a ``compact_revision`` if a
-        compaction has ended it.
+        The response is ``canceled`` if the watch has ended. It then has a ``compact_revision`` if a
+        compaction has ended it, or a ``cancel_reason`` if its connection or its leader is lost.
         """
         _require_seconds("poll: timeout", timeout)
         client = self._client
-        client._wait(self._has_news, self._execution.time.after(timeout))
+        self._wait_for_news(self._execution.time.after(timeout))
         client._wait(lambda: False, self._execution.time.clock)  # for all that is on its way
-        subscription = client._state.client(client._name).watches.get(f"t{self._number}")
-        if subscription is None:
-            return WatchResponse(self._number, canceled=True)
-        responses = subscription.received
+        may_break = not self._resumes and self._is_open and not self._execution.checks.is_checking
+        if may_break and breaks_watch(self._execution):
+            self._cancel_reason = BROKEN_CONNECTION
+        subscription = self._last_subscription if self._cancel_reason else self._subscription
+        if self._cancel_reason and self._subscription and not self._execution.checks.is_checking:
+            self._close()
+        responses = () if subscription is None else subscription.received
         events = tuple(event for each in responses[self._polled :] for event in each.events)
         self._polled = len(responses)
-        compacted = responses[-1].compact_revision if responses else 0
+        if subscription is not None:
+            self._note_position(subscription)
         return WatchResponse(
             self._number,
             events,
-            canceled=bool(compacted),
-            revision=subscription.seen,
-            compact_revision=compacted,
+            canceled=not self._is_open,
+            revision=self._revision,
+            compact_revision=responses[-1].compact_revision if responses else 0,
+            cancel_reason=self._cancel_reason,
         )
 
     @rule_call
     def cancel(self) -> None:
         """End the watch, and discard the events that have not been polled."""
         self._client._reject_in_invariant("cancel")
+        self._last_subscription = None
+        self._close()
+
+    def _close(self) -> None:
         self._execution.advance(CancelOwnWatch(self._client._name, f"t{self._number}"), as_is=True)
 
-    def _has_news(self) -> bool:
+    @property
+    def _subscription(self) -> WatchSubscription | None:
         client = self._client
-        found = client._state.client(client._name).watches.get(f"t{self._number}")
-        return found is None or not found.server or len(found.received) > self._polled
+        return client._state.client(client._name).watches.get(f"t{self._number}")
+
+    @property
+    def _is_open(self) -> bool:
+        found = self._subscription
+        return found is not None and bool(found.server) and not self._cancel_reason
+
+    def _has_news(self) -> bool:
+        found = self._subscription
+        return found is None or not self._is_open or len(found.received) > self._polled
+
+    def _wait_for_news(self, deadline: float) -> None:
+        """Also wake up when the member gives up waiting for a leader, which is no step."""
+        time = self._execution.time
+        self._end_without_leader(time.now)
+        is_waiting = True
+        while is_waiting:
+            limit = self._leader_deadline
+            self._client._wait(
+                lambda: self._has_news() or self._leader_deadline != limit,  # noqa: B023
+                min(deadline, limit),
+            )
+            self._end_without_leader(time.now)
+            is_over = time.now >= deadline or self._execution.checks.is_checking
+            is_waiting = not (is_over or self._has_news())
+
+    def _note_position(self, subscription: WatchSubscription) -> None:
+        """A watch may begin in the future, but reports no revision that etcd has not reached."""
+        revisions = [server.store.revision for _, server in self._client._state.servers()]
+        self._revision = min(subscription.seen, max(revisions, default=subscription.seen))
+        self._execution.follower_lag.note_current(subscription.server)
+
+    def _observe_member(self) -> None:
+        """End the watch if its member is down, or has had no leader for too long."""
+        found = self._subscription
+        if found is None or not self._is_open:
+            return
+        second_began = self._execution.time.clock - 1
+        self._end_without_leader(second_began)
+        node = self._client._state.group.node(found.server)
+        if node is None and not self._resumes:
+            self._end(BROKEN_CONNECTION)
+        if self._requires_leader and node is not None and not node.leader:
+            self._leader_deadline = min(self._leader_deadline, second_began + NO_LEADER_SECONDS)
+        else:
+            self._leader_deadline = inf
+
+    def _end_without_leader(self, now: float) -> None:
+        if now >= self._leader_deadline:
+            self._end(NO_LEADER)
+
+    def _end(self, reason: str) -> None:
+        """The next poll still gets the events that have arrived by now."""
+        if self._is_open:
+            self._last_subscription = self._subscription
+            self._cancel_reason = reason
 
 
 def _at(call: str) -> str:

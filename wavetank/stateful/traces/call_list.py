@@ -134,7 +134,7 @@ def _format(call: CallRecord, file: str, width: int) -> Iterator[str]:
     def mark(injection: Injection) -> str:
         place = injection.place
         when = f", {place.second:,} s into that call" if place.when is When.DURING else ""
-        event = injection.describe_event() + when + injection.describe_timeout()
+        event = injection.describe_event() + when + injection.describe_length()
         return f"{'>>>':>7}  injected: {event}"
 
     if call.is_interruption:

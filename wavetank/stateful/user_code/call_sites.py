@@ -107,7 +107,7 @@ def describe_injection(injection: Injection, site: CallSite, *, is_second_run: b
         details.append(f"after {format_count(place.number - 1, 'such call')}")
     if is_second_run:
         details.append("in the second run")
-    return ", ".join((f"{event} {where}", *details)) + injection.describe_timeout()
+    return ", ".join((f"{event} {where}", *details)) + injection.describe_length()
 
 
 def describe_error(error: BaseException, rule: CodeType | None) -> str:

@@ -62,8 +62,8 @@ def describe_response(result: object) -> str:
     from wavetank.model.etcd.watch_stream import WatchResponse
 
     match result:
-        case WatchResponse(canceled=True):
-            return "canceled"
+        case WatchResponse(canceled=True, cancel_reason=reason):
+            return f"canceled: {reason}" if reason else "canceled"
         case WatchResponse(events=events):
             texts = list(map(_describe_event, events))
             return join_first(texts, MAX_LISTED) if texts else "no events"

@@ -1,0 +1,57 @@
+"""The reads that a healthy follower of etcd answers before it has applied the last writes."""
+
+from __future__ import annotations
+
+from wavetank.core.traces.places import MAX_LAG_SECONDS, Interruption, When
+from wavetank.model.etcd.cluster import EtcdState
+from wavetank.model.etcd.own_clients import OwnRequest
+from wavetank.model.etcd.requests import Reply, TxnReply
+from wavetank.model.evolve import evolve
+from wavetank.model.semantic_types import MemberId
+from wavetank.stateful.execution.execution import Execution
+
+REPEATED_READ_SECONDS = 0.01
+"""The time of each further read from a member that stays behind, so that a busy loop ends."""
+
+
+def stale_reply(
+    execution: Execution[EtcdState], member: MemberId, request: OwnRequest
+) -> Reply | None:
+    """Return the reply of a member that lags, or None if it is current. The request is local.
+
+    The search tries each different reply in two ways: the member catches up at once, or as late as
+    it can.
+    """
+    rule_run = execution.rule_run
+    lag = execution.follower_lag
+    state = execution.run.state
+    now = execution.time.now
+    if rule_run is None or member == state.leader():
+        return None
+    if (store := lag.kept_store(member, now)) is not None:
+        execution.time.run_for(REPEATED_READ_SECONDS)
+        return store.do(request)[1]
+
+    past_stores = lag.past_stores(member, state.running_server(member).store, now)
+    if not past_stores:
+        return None
+    rule_run.log.may_lag = True
+    if place := rule_run.inject(Interruption.LAG, When.BEFORE):
+        past = past_stores[: place.second][-1]
+        if place.pause:
+            lag.keep_behind(member, past)
+        return past.store.do(request)[1]
+
+    contents = [_without_revisions(each.store.do(request)[1]) for each in past_stores]
+    for index, each in enumerate(contents):
+        if each not in contents[:index]:
+            rule_run.offer(Interruption.LAG, When.BEFORE, second=index + 1)
+            rule_run.offer(Interruption.LAG, When.BEFORE, second=index + 1, pause=MAX_LAG_SECONDS)
+    return None
+
+
+def _without_revisions(reply: Reply) -> Reply:
+    """Any write changes the revision in a header, even if it has other keys."""
+    if isinstance(reply, TxnReply):
+        reply = evolve(reply, replies=tuple(map(_without_revisions, reply.replies)))
+    return evolve(reply, revision=0)
