@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from wavetank.core.errors import BadInput
 from wavetank.core.traces.objects_read import FAILED_WAIT, report_failed_call
-from wavetank.stateful.execution.concurrency.scheduler import BackgroundTask
+from wavetank.stateful.execution.concurrency.scheduler import BackgroundTask, ClientOptions
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.execution.recovery import converge
 from wavetank.stateful.pass_warnings import (
@@ -124,7 +124,8 @@ def run_concurrently(
     limit = None if pause is None else rounded_up(validate_seconds("concurrently: pause", pause))
     if is_plain_test(machine):
         warn_if_test_passes(machine, "a plain test tries only one schedule of concurrently")
-    return cast("list[T]", rule_run.run_clients(functions, limit))
+    options = ClientOptions(limit, is_result_used(users_frame()))
+    return cast("list[T]", rule_run.run_clients(functions, options))
 
 
 def start_in_background(

@@ -82,6 +82,90 @@ def test_a_search_that_is_cut_short_claims_no_more(monkeypatch):
     assert re.search(r"sampled: schedules of go: \d+ of \d+ with 1 interruption", summary)
 
 
+def write(self, key):
+    return self.etcd_client().put(key, "x").revision
+
+
+def order_of_writes(self, keys):
+    revisions = self.concurrently(*(partial(write, self, key) for key in keys), pause=0)
+    return "".join(key for _, key in sorted(zip(revisions, keys, strict=True)))
+
+
+def test_a_complete_search_has_every_order_of_the_clients(monkeypatch):
+    monkeypatch.setattr("wavetank.stateful.phases.schedules.BUDGET", 20_000)
+    orders = []
+    summary = summary_of(lambda self: orders.append(order_of_writes(self, "abcd")))
+    assert "complete: all 24 schedules of <lambda> with at most 0 interruptions" in summary
+    assert len(set(orders[:24])) == 24
+
+
+def test_an_order_needs_no_interruption_and_replays():
+    def go(self):
+        assert order_of_writes(self, "abc") != "cba"
+
+    machine = machine_of(go)
+    trace = reloaded(counterexample(machine))
+    assert interruptions(trace) == ["turn", "turn"]
+    assert "client 3 goes next\nclient 2 goes next\nit needs no interr" in brief(trace, "Cause")
+    assert ">>>  client 3 goes next" in brief(trace, "Calls")
+    assert machine.replay_trace(trace).outcome == "same"
+
+
+def test_clients_that_wake_together_run_in_either_order():
+    def go(self):
+        log = []
+
+        def nap(name):
+            log.append(name)
+            time.sleep(1)
+            log.append(name)
+
+        self.concurrently(partial(nap, "a"), partial(nap, "b"), pause=0)
+        assert log != list("abba")
+
+    assert interruptions(failure_of(go)) == ["turn"]
+
+
+def test_equal_clients_swap_only_if_their_results_are_used():
+    def use(self):
+        first, second = self.concurrently(*[partial(write, self, "a")] * 2)
+        assert first < second
+
+    def discard(self):
+        self.concurrently(*[partial(write, self, "a")] * 5, pause=0)
+
+    assert interruptions(failure_of(use)) == ["turn"]
+    assert "complete: " in summary_of(discard)
+
+
+def test_too_many_orders_are_sampled_and_random_runs_try_more():
+    def go(self):
+        order = order_of_writes(self, "abcdefgh")
+        assert not is_strict or not order.index("h") < order.index("g") < order.index("f")
+
+    is_strict = False
+    summary = summary_of(go)
+    assert "complete" not in summary
+    assert re.search(r"\d+ of \d+ with 0 interruptions", summary)
+
+    is_strict = True
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr("wavetank.stateful.phases.schedules.BUDGET", 1)
+        trace = counterexample(machine_of(go), examples=40)
+    assert set(interruptions(trace)) == {"turn"}
+
+
+def test_every_switch_is_tried_before_the_first_pause():
+    clocks = []
+
+    def go(self):
+        self.concurrently(self.increment, self.increment)
+        clocks.append(self.state.clock)
+
+    summary_of(go)
+    assert clocks[:6] == [0, 0, 0, 0, 0, 120]
+
+
 def test_the_ends_and_listed_values_of_arguments_get_an_interruption():
     def go(self, mode, size):
         is_racy = mode == "c" and size > 900

@@ -7,7 +7,7 @@ from functools import partial
 import pytest
 from hypothesis.stateful import invariant
 
-from tests.stateful.apps import brief_counterexample
+from tests.stateful.apps import brief_counterexample, run_test
 from tests.stateful.concurrency.machines import (
     Etcd,
     Kube,
@@ -20,6 +20,7 @@ from tests.stateful.concurrency.machines import (
 from wavetank import eventually
 from wavetank.core.errors import BadInput
 from wavetank.core.traces.trace_file import dump_trace, load_trace
+from wavetank.etcd import Compare, Put
 from wavetank.stateful import procedure
 
 pytestmark = pytest.mark.slow
@@ -66,6 +67,75 @@ def test_a_liveness_claim_judges_each_schedule():
 
     trace = brief_counterexample(machine_of(go, Judged))
     assert interruptions(trace) == ["switch"]
+
+
+class SharedFile(Etcd):
+    closes_first = False
+
+    def __init__(self):
+        super().__init__()
+        self.open = set()
+
+    def work(self, name):
+        etcd = self.etcd_client()
+        if etcd.txn([Compare("lock", "version", 0)], [Put("lock", name)]).succeeded:
+            self.open.add(name)
+            if self.closes_first:
+                self.open.remove(name)
+            etcd.delete("lock")
+            self.open.discard(name)
+
+    @procedure
+    def go(self):
+        self.concurrently(partial(self.work, "a"), partial(self.work, "b"), pause=0)
+
+    @invariant()
+    def one_writer(self):
+        assert len(self.open) <= 1
+
+
+def test_an_invariant_of_own_variables_is_checked_while_a_call_is_in_flight(monkeypatch):
+    trace = brief_counterexample(SharedFile)
+    assert interruptions(trace) == ["switch"]
+    assert "is overtaken after etcd.delete" in brief(trace, "Cause")
+    trace = load_trace(dump_trace(trace), "trace.json")
+    assert SharedFile.replay_trace(trace).outcome == "same"
+
+    monkeypatch.setattr(SharedFile, "closes_first", True)
+    assert SharedFile.replay_trace(trace).outcome == "holds"
+
+
+def test_an_invariant_that_reads_the_model_only_later_waits_for_the_call():
+    class Counted(Etcd):
+        sent = 0
+        answered = 0
+
+        def write(self):
+            self.sent += 1
+            self.etcd_client().put("a", "1")
+            self.answered += 1
+
+        @invariant()
+        def all_are_counted(self):
+            if self.sent == 2:
+                assert (
+                    sum(each.version for each in self.etcd_client().get("a").kvs) == self.answered
+                )
+
+    def go(self):
+        self.concurrently(self.write, self.write, pause=0)
+
+    assert "complete: all" in summary_of(go, Counted)
+
+
+def test_unchecked_also_holds_for_an_invariant_of_own_variables():
+    class Excused(SharedFile):
+        @procedure
+        def go(self):
+            with self.unchecked():
+                self.concurrently(partial(self.work, "a"), partial(self.work, "b"), pause=0)
+
+    assert "complete: all" in run_test(Excused, is_brief=True, is_verbose=False)
 
 
 class Waiter:

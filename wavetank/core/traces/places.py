@@ -56,11 +56,16 @@ class Interruption(Enum):
     """The other clients of ``concurrently`` go first. No time passes."""
     PAUSE = "pause"
     """A client does nothing, while the others go on and time passes."""
+    TURN = "turn"
+    """A task runs next, although another is first in the queue. That interrupts no client.
+
+    Its place has the task's name as ``call``, and the ``number`` of the scheduler's choice.
+    """
 
 
 DELAY_EVENTS = (Interruption.DELAY, Interruption.DELAYS)
 
-SCHEDULE_EVENTS = (Interruption.SWITCH, Interruption.PAUSE)
+SCHEDULE_EVENTS = (Interruption.SWITCH, Interruption.PAUSE, Interruption.TURN)
 
 MAX_DELAY_SECONDS = 2
 """The longest time between two calls of a procedure."""
@@ -75,6 +80,7 @@ _SENTENCES = {
     Interruption.DELAYS: "the procedure takes {} s between its calls",
     Interruption.SWITCH: "{client} is overtaken",
     Interruption.PAUSE: "{client} pauses for {pause} s",
+    Interruption.TURN: "{call} goes next",
 }
 
 
@@ -95,7 +101,8 @@ class Injection:
         if isinstance(self.event, Action):
             return self.event.sentence()
         pause = format_seconds(self.place.pause)
-        return _SENTENCES[self.event].format(self.place.second, client=client, pause=pause)
+        sentence = _SENTENCES[self.event]
+        return sentence.format(self.place.second, client=client, pause=pause, call=self.place.call)
 
 
 @frozen

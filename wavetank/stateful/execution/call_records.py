@@ -7,7 +7,7 @@ from typing import Any
 
 from attrs import define, field, fields, has
 
-from wavetank.core.traces.places import Injection
+from wavetank.core.traces.places import Injection, Interruption
 from wavetank.model.apiserver.requests import Response
 from wavetank.stateful.execution.concurrency.call_texts import describe_response
 from wavetank.stateful.user_code.call_sites import STATE_READ, CallSite, SourceLine, method_of
@@ -74,6 +74,8 @@ class CallRecord:
         """Return a sentence such as ``client 1 is overtaken before etcd.put on line 12``."""
         injection = self.injected[0]
         event = injection.describe_event(f"client {self.client}")
+        if injection.event is Interruption.TURN:
+            return event
         return f"{event} {injection.place.when.value} {self.method_and_line()}"
 
     def method_and_line(self) -> str:

@@ -22,20 +22,27 @@ class CheckStatus(Enum):
     """Actions are not checked: in ``unchecked()``, in an invariant, and during the cleanup."""
 
 
+class ModelRead(BaseException):
+    """Ends an invariant that reads the model while a client has yet to see a call's result."""
+
+
 class CheckTiming:
     """Whether the user's invariants of one run must be evaluated.
 
     - ``is_checking``: they are running.
     - ``invariants_act``: they have taken steps, and so cannot be evaluated in advance.
+    - ``model_reads``: how often they have read the model, and not only the test's own variables.
     """
 
     def __init__(self, initializers: Iterable[str]) -> None:
         self._status = CheckStatus.STALE
         self._initializers_left = set(initializers)
         self._open_pauses = 0
+        self._open_calls = 0
         self._was_paused = False
         self.is_checking = False
         self.invariants_act = False
+        self.model_reads = 0
 
     def stopped(self) -> CheckTiming:
         """Return the timing for a continuation of the run in which no step is checked."""
@@ -68,6 +75,18 @@ class CheckTiming:
     def is_paused(self) -> bool:
         """Whether steps are not checked."""
         return self._status is CheckStatus.PAUSED
+
+    @property
+    def awaits_only_calls(self) -> bool:
+        """Whether steps are not checked only because calls are in flight."""
+        return self._open_calls == self._open_pauses > 0 and not self._was_paused
+
+    def note_model_read(self) -> None:
+        """Record that the user's code reads the model. Raises ``ModelRead`` if that is too soon."""
+        if self.is_checking:
+            self.model_reads += 1
+            if self.awaits_only_calls:
+                raise ModelRead
 
     def note_step(self) -> None:
         """Record that a step was taken."""
@@ -109,9 +128,15 @@ class CheckTiming:
         """Check nothing in a block that leaves the run as it was."""
         return self._paused(then=self._status)
 
-    def as_one_step(self) -> AbstractContextManager[None]:
-        """Check only the result of the block's steps."""
-        return self._paused(then=CheckStatus.DUE)
+    @contextmanager
+    def as_one_step(self) -> Iterator[None]:
+        """Check only the result of the block's steps, which belong to one call."""
+        self._open_calls += 1
+        try:
+            with self._paused(then=CheckStatus.DUE):
+                yield
+        finally:
+            self._open_calls -= 1
 
     def unchecked(self) -> AbstractContextManager[None]:
         """Check neither the block's steps nor their result."""

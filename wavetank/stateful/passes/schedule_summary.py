@@ -33,7 +33,7 @@ class ScheduleCounts:
 
     - ``levels``: those with no interruption, with one, and so on.
     - ``with_fault``: those with a fault and an interruption.
-    - ``in_random_runs``: those with the arguments and the earlier rules of a random run.
+    - ``in_random_runs``: those with the arguments, the earlier rules or the order of a random run.
     - ``longest_pause``: the seconds of that.
     - ``shortest_cut``: the least seconds after which a pause has ended because others were polling.
     - ``forbids_pauses``: whether a call of ``concurrently`` had ``pause=0``.
@@ -106,7 +106,7 @@ class ScheduleCoverage:
             yield f"sampled: other values of {', '.join(names)}, only in random runs"
         if counts.in_random_runs:
             schedules = format_count(counts.in_random_runs, "schedule")
-            yield f"sampled: {schedules} with the arguments and earlier rules of random runs"
+            yield f"sampled: {schedules} with the arguments, rules and orders of random runs"
         if counts.with_fault:
             schedules = format_count(counts.with_fault, "schedule")
             yield f"sampled: {schedules} with a fault and an interruption"

@@ -1,16 +1,20 @@
 """Searches the schedules of one procedure that calls ``concurrently``, fewest interruptions first.
 
-A *schedule* is a call of the procedure with a plan of interruptions. Each run lists the switch
-points after its last one, and so the schedules with one more. A pause is first tried at its full
-length, which shows the moments at which it is worth ending it sooner.
+A *schedule* is a call of the procedure with a plan of interruptions and turns. Each run lists the
+switch points and the choices after its last one, and so the schedules with one more. A pause is
+first tried at its full length, which shows the moments at which it is worth ending it sooner.
 
-Where a level has too many schedules, the lines of the user's code take turns, so that a loop or a
+A *level* has the schedules with one number of interruptions, in every order of the clients. Those
+with only switches go first. The orders can be countless, so the schedules with turns have a budget
+of their own, and never crowd out those in the listed order.
+
+Where a level has too many schedules, the lines of the user's code alternate, so that a loop or a
 second client with the same code does not crowd out the rest. Nothing is drawn from Hypothesis.
 """
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Hashable, Iterator, Sequence
 from functools import partial
 from heapq import heappop, heappush
@@ -18,7 +22,7 @@ from itertools import islice
 from random import Random
 from typing import TYPE_CHECKING, Any
 
-from attrs import evolve, frozen
+from attrs import define, evolve, frozen
 
 from wavetank.core.algorithms.round_robin import interleave
 from wavetank.core.runs.step_failures import small_steps_checked
@@ -28,7 +32,7 @@ from wavetank.engine.inside_summary import Progress
 from wavetank.engine.progress import show_progress
 from wavetank.model.grouping import group_by
 from wavetank.search.timelines.target import user_invariant_checker
-from wavetank.stateful.execution.concurrency.client_log import ClientLog
+from wavetank.stateful.execution.concurrency.client_log import Choice, ClientLog
 from wavetank.stateful.execution.rule_places import event_name
 from wavetank.stateful.execution.script_replay import rerun_script
 from wavetank.stateful.execution.scripts import MachineFailure, MachineScript, RuleLog
@@ -45,6 +49,13 @@ MAX_INTERRUPTIONS = 3
 LEVEL_SHARES = (1.0, 1.0, 0.55, 0.12)
 """The most work for the schedules with 0 to 3 interruptions, as shares of a search's budget."""
 
+REORDERED_BUDGET = 0.5
+REORDERED_LEVEL_SHARES = (0.4, 0.7, 0.4, 0.24)
+"""The further budget for the schedules with turns, and the shares of that."""
+
+SWITCH_SHARE = 0.5
+"""The part of a level's work after which the schedules with only switches wait for the others."""
+
 FAULT_SHARE = 0.3
 """That share for the schedules with a fault, a kill or a lost reply."""
 
@@ -57,8 +68,9 @@ CALL_COST = 2
 
 CLUSTER_STEP_COST = 8
 
-REORDERING_TURNS = 3
-"""The head start of the schedules that interrupt a new order of the clients."""
+SHARED_PAUSE_HEAD_START = 6
+
+MAX_RANDOM_TURNS = 50
 
 MAX_SHORTER_PAUSES = 8
 CHILDREN_WITH_FAULT = 3
@@ -69,10 +81,9 @@ CHILDREN_WITH_FAULT = 3
 class Schedule:
     """The last call of a ``script``, with the injections of a ``plan``.
 
-    - ``lines``: where they are in the user's code, whichever client or iteration is there.
-    - ``penalty``: the turns that it misses, since it probably repeats another schedule.
+    - ``lines``: where each interruption is in the user's code, whichever client is there.
+    - ``penalty``: the rounds that it misses, since it probably repeats another schedule.
     - ``is_shortened``: its last injection is a pause that ends before its full length.
-    - ``is_reordering``: its plan only lets clients begin in another order.
     """
 
     script: MachineScript
@@ -80,19 +91,25 @@ class Schedule:
     lines: tuple[Hashable, ...] = ()
     penalty: int = 0
     is_shortened: bool = False
-    is_reordering: bool = True
 
-    def then(
-        self, injection: Injection, line: Hashable, penalty: int = 0, *, is_start: bool = False
-    ) -> Schedule:
-        """Return the schedule with one more injection."""
-        return Schedule(
-            self.script,
-            (*self.plan, injection),
-            (*self.lines, line),
-            self.penalty + penalty,
-            is_reordering=self.is_reordering and is_start,
-        )
+    @property
+    def turns(self) -> int:
+        """The number of times that it departs from the order of the queue."""
+        return len(self.plan) - len(self.lines)
+
+    @property
+    def takes_time(self) -> bool:
+        """Whether it has an interruption other than a switch."""
+        return any(each.place.pause for each in self.plan)
+
+    def then(self, injection: Injection, line: Hashable, penalty: int = 0) -> Schedule:
+        """Return the schedule with one more interruption or fault."""
+        plan = (*self.plan, injection)
+        return Schedule(self.script, plan, (*self.lines, line), self.penalty + penalty)
+
+    def with_turn(self, turn: Injection) -> Schedule:
+        """Return the schedule with one more turn."""
+        return evolve(self, plan=(*self.plan, turn))
 
     def with_pause(self, position: int, seconds: float) -> Schedule:
         """Return the schedule in which one pause has another length. A switch has none."""
@@ -114,12 +131,12 @@ class FailedSchedule:
     failure: MachineFailure
 
 
-class _Level:
-    """The schedules with one number of interruptions that have not been played."""
+class _Queue:
+    """Schedules of one kind that have not been played."""
 
     def __init__(self) -> None:
         self._heap: list[tuple[int, float, Schedule]] = []
-        self._turns: Counter[Hashable] = Counter()
+        self._rounds: Counter[Hashable] = Counter()
         self._added = 0
         self._random = Random(0)
 
@@ -127,17 +144,49 @@ class _Level:
         return len(self._heap)
 
     def add(self, schedule: Schedule) -> None:
-        """Add one. Each combination of arguments has its own turns with the first interruption."""
-        arguments = id(schedule.script) if len(schedule.plan) == 1 else None
-        group = arguments, schedule.lines, schedule.is_shortened, schedule.penalty
-        self._turns[group] += 1
+        """Add one. Each combination of arguments has its own rounds with the first interruption.
+
+        Each further turn halves the rate at which schedules are played.
+        """
+        is_first = len(schedule.lines) <= 1
+        arguments = id(schedule.script) if is_first else None
+        group = arguments, schedule.lines, schedule.turns, schedule.is_shortened, schedule.penalty
+        self._rounds[group] += 2**schedule.turns
         self._added += 1
-        order = self._random.random() if len(schedule.plan) > 1 else self._added
-        heappush(self._heap, (self._turns[group] + schedule.penalty, order, schedule))
+        order = self._added if is_first else self._random.random()
+        heappush(self._heap, (self._rounds[group] + schedule.penalty, order, schedule))
 
     def pop(self) -> Schedule:
         """Remove and return the most promising one."""
         return heappop(self._heap)[-1]
+
+
+class _Level:
+    """The schedules with one number of interruptions.
+
+    ``queues`` has those that are left, by whether they have turns and whether they take time.
+    """
+
+    def __init__(self) -> None:
+        self.queues: defaultdict[tuple[bool, bool], _Queue] = defaultdict(_Queue)
+        self.progress = Progress()
+
+    def add(self, schedule: Schedule) -> None:
+        self.queues[bool(schedule.turns), schedule.takes_time].add(schedule)
+
+
+@define
+class _Budget:
+    """The ``total`` work for some schedules, its ``shares`` by level, and the work ``spent``."""
+
+    total: float
+    shares: tuple[float, ...]
+    spent: float = 0
+
+    def limit_for(self, level: int, part: float) -> float:
+        """Return what may have been spent after a part of the level that begins now."""
+        left = max(self.total - self.spent, MIN_LEVEL_SHARE * self.total)
+        return self.spent + part * min(self.shares[level] * self.total, left)
 
 
 class _Failed(Exception):
@@ -171,10 +220,14 @@ class ScheduleSearch:
         plays_out = is_cluster and has_users_invariants(machine) and not settles
         self._rerun = partial(rerun_script, machine, plays_out=plays_out)
         self._budget = budget
+        self._budgets = {
+            False: _Budget(budget, LEVEL_SHARES),
+            True: _Budget(REORDERED_BUDGET * budget, REORDERED_LEVEL_SHARES),
+        }
         self._work = 0
         self._random = Random(0)
         self._outcomes: set[int] = set()
-        self._passed: list[list[Schedule]] = []
+        self._passed: defaultdict[int, list[Schedule]] = defaultdict(list)
 
     def search(
         self, scripts: Sequence[MachineScript], most: int = MAX_INTERRUPTIONS
@@ -184,8 +237,25 @@ class ScheduleSearch:
         for each in scripts:
             level.add(Schedule(each))
         try:
-            for share in LEVEL_SHARES[: most + 1]:
-                level = self._play_level(level, share)
+            for count in range(most + 1):
+                level = self._play_level(level, count)
+        except _Failed as found:
+            return found.failed
+        return None
+
+    def try_random_order(
+        self, script: MachineScript, choices: Sequence[Choice], seed: int
+    ) -> FailedSchedule | None:
+        """Play a script with random turns, in place of the ``choices`` that a run of it has made.
+
+        The turns go round the tasks. One is left out if its task cannot run then.
+        """
+        random = Random(seed)
+        tasks = sorted({name for each in choices for name in (each.chosen, *each.others)})
+        order = (name for _ in choices for name in random.sample(tasks, len(tasks)))
+        plan = tuple(map(Choice.turn_of, choices[:MAX_RANDOM_TURNS], order))
+        try:
+            self._play(Schedule(script, plan))
         except _Failed as found:
             return found.failed
         return None
@@ -193,7 +263,8 @@ class ScheduleSearch:
     def search_with_faults(self) -> FailedSchedule | None:
         """Sample the schedules that have one fault, and one interruption before or after it."""
         limit = self._work + FAULT_SHARE * self._budget
-        plain, interrupted = self._passed[:2]
+        plain = self._passed[0]
+        interrupted = self._passed[1]
         self._random.shuffle(interrupted)
         faulty = interleave(map(self._with_fault, plain))
         fault_first = (child for each in faulty for child in self._interrupted(each))
@@ -227,53 +298,57 @@ class ScheduleSearch:
 
     def _interrupted(self, parent: Schedule) -> list[Schedule]:
         log = self._play(parent)
-        children = list(_children(parent, log.clients)) if log and log.clients else []
+        if log is None or log.clients is None:
+            return []
+        children = [*_with_interruption(parent, log.clients), *_with_turn(parent, log.clients)]
         return self._random.sample(children, min(len(children), CHILDREN_WITH_FAULT))
 
-    def _play_level(self, level: _Level, share: float) -> _Level:
-        """Play a level's schedules for as long as its budget lasts. Return the next level."""
-        left = max(self._budget - self._work, MIN_LEVEL_SHARE * self._budget)
-        limit = self._work + min(share * self._budget, left)
+    def _play_level(self, level: _Level, count: int) -> _Level:
+        """Play the schedules with ``count`` interruptions for as long as the budgets last.
+
+        Return the next level.
+        """
         following = _Level()
-        progress = Progress()
-        self._passed.append([])
-        while level and self._work <= limit:
-            schedule = level.pop()
-            log = self._play(schedule)
-            if log is None or log.clients is None:
-                progress.left += bool(schedule.plan)  # its run has not repeated itself
-                continue
-            progress.played += 1
-            self._passed[-1].append(schedule)
-            self.counts.note_run(log.clients)
-            if _ends_with_full_pause(schedule):
-                for seconds in _spread(log.clients.pauses[-1].shorter_lengths()):
-                    level.add(schedule.with_pause(len(schedule.plan) - 1, seconds))
-            if len(schedule.plan) < MAX_INTERRUPTIONS:
-                parent = evolve(schedule, penalty=self._penalty_after(schedule, log))
-                for child in _children(parent, log.clients):
-                    following.add(child)
-        progress.left += len(level)
-        self.counts.add_level(progress)
+        stages = [
+            (level.queues[has_turns, takes_time], budget, budget.limit_for(count, part))
+            for takes_time, part in ((False, SWITCH_SHARE), (True, 1), (False, 1))
+            for has_turns, budget in self._budgets.items()
+        ]
+        for queue, budget, limit in stages:
+            while queue and budget.spent <= limit:
+                work = self._work
+                self._explore(queue.pop(), level, following)
+                budget.spent += self._work - work
+        level.progress.left += sum(map(len, level.queues.values()))
+        self.counts.add_level(level.progress)
         return following
 
-    def _penalty_after(self, schedule: Schedule, log: RuleLog) -> int:
-        """Return the penalty of the schedules that continue one that has been played.
+    def _explore(self, schedule: Schedule, level: _Level, following: _Level) -> None:
+        """Play a schedule, and add those that continue it to its level and the following one."""
+        log = self._play(schedule)
+        if log is None or log.clients is None:
+            level.progress.left += bool(schedule.plan)  # its run has not repeated itself
+            return
+        level.progress.played += 1
+        self._passed[len(schedule.plan)].append(schedule)
+        self.counts.note_run(log.clients)
+        if _ends_with_full_pause(schedule):
+            for seconds in _spread(log.clients.pauses[-1].shorter_lengths()):
+                level.add(schedule.with_pause(len(schedule.plan) - 1, seconds))
+        parent = evolve(schedule, penalty=schedule.penalty + self._is_repetition(schedule, log))
+        for child in _with_turn(parent, log.clients):
+            level.add(child)
+        if len(schedule.lines) < MAX_INTERRUPTIONS:
+            for child in _with_interruption(parent, log.clients):
+                following.add(child)
 
-        A run that has repeated another gets a higher one. A new order of the clients gets a lower
-        one, so that a race is found in whichever order the test lists them.
-        """
-        calls = [each for each in log.records if not each.is_interruption]
-        start = id(schedule.script)
-        is_new = self._is_new((start, *((e.client, e.stack, e.result) for e in calls)))
-        if schedule.is_reordering and self._is_new((start, *(each.stack for each in calls))):
-            return -REORDERING_TURNS if schedule.plan else 0
-        return schedule.penalty + (not is_new)
-
-    def _is_new(self, outcome: Hashable) -> bool:
-        is_new = hash(outcome) not in self._outcomes
-        self._outcomes.add(hash(outcome))
-        return is_new
+    def _is_repetition(self, schedule: Schedule, log: RuleLog) -> bool:
+        """Return whether an earlier run has had the same calls and results."""
+        calls = (each for each in log.records if not each.is_interruption)
+        outcome = hash((id(schedule.script), *((e.client, e.stack, e.result) for e in calls)))
+        is_known = outcome in self._outcomes
+        self._outcomes.add(outcome)
+        return is_known
 
     def _play(self, schedule: Schedule, *, lists_places: bool = False) -> RuleLog | None:
         """Return the log of the call, or None if it has missed a part of its plan."""
@@ -340,19 +415,26 @@ def _spread(lengths: list[float]) -> list[float]:
     return lengths if len(lengths) <= MAX_SHORTER_PAUSES else lengths[:half] + lengths[-half:]
 
 
-def _children(parent: Schedule, clients: ClientLog) -> Iterator[Schedule]:
-    """Yield the schedules with one more interruption, after those of a run.
+def _with_turn(parent: Schedule, clients: ClientLog) -> Iterator[Schedule]:
+    """Yield the schedules with one more turn, after the plan of a run."""
+    for choice in clients.choices:
+        for task in choice.others:
+            yield parent.with_turn(choice.turn_of(task))
+
+
+def _with_interruption(parent: Schedule, clients: ClientLog) -> Iterator[Schedule]:
+    """Yield the schedules with one more interruption, after the plan of a run.
 
     The point after a call differs from that before the next one only by the code between them. A
     pause costs more than a switch, but one that another client shares is rare.
     """
-    for place, stack, may_switch, pause, is_start in clients.points:
+    for place, stack, may_switch, pause in clients.points:
         is_after = place.when is When.AFTER
         if may_switch:
             switch = Injection(place, Interruption.SWITCH)
-            yield parent.then(switch, (stack, is_after), is_after, is_start=is_start)
+            yield parent.then(switch, (stack, is_after), is_after)
         if pause != 0:
             seconds = clients.default_pause if pause is None else pause
             injection = Injection(evolve(place, pause=seconds), Interruption.PAUSE)
-            penalty = -parent.penalty - 2 * REORDERING_TURNS if clients.pauses else 1 + is_after
+            penalty = -parent.penalty - SHARED_PAUSE_HEAD_START if clients.pauses else 1 + is_after
             yield parent.then(injection, (stack, is_after, Interruption.PAUSE), penalty)

@@ -2,8 +2,9 @@
 
 If the test's code names ``concurrently``, each procedure is searched from the initial state before
 the random runs. A random run that has had clients is then repeated with single interruptions, for
-its other arguments and earlier rules. It gets the whole search if its procedure has had none.
-The model's own steps are left out of such a run, unless the procedure needs them.
+its other arguments and earlier rules, and in a random order of its clients. It gets the whole
+search if its procedure has had none. The model's own steps are left out of such a run, unless the
+procedure needs them.
 """
 
 from __future__ import annotations
@@ -18,6 +19,7 @@ from hypothesis import settings
 from wavetank.model.interface import Action
 from wavetank.search.timelines.target import has_liveness_claims
 from wavetank.search.timelines.timeline import RuleChoice, decode_call, encode_call
+from wavetank.stateful.execution.concurrency.client_log import ClientLog
 from wavetank.stateful.execution.direct_calls import simplest_initializers
 from wavetank.stateful.execution.scripts import (
     InvalidScript,
@@ -123,10 +125,33 @@ def interrupt_clients_of_run(machine: ModelMachine[Any]) -> MachineFailure | Non
         if isinstance(span.entry, RuleInvocation):
             calls.append(evolve(span.entry, inside=()))
             if span.log and span.log.clients:
-                failure = _repeat(machine, calls) or _repeat_after_all_steps(machine, index)
+                failure = (
+                    _repeat(machine, calls)
+                    or _repeat_after_all_steps(machine, index)
+                    or _repeat_in_random_order(machine, calls, span.log.clients)
+                )
                 if failure is not None:
                     return failure
     return None
+
+
+def _repeat_in_random_order(
+    machine: ModelMachine[Any], calls: list[RuleInvocation], clients: ClientLog
+) -> MachineFailure | None:
+    """Let chance choose who runs next, unless the search has played every order of these calls."""
+    covered = totals_of_run(machine._wavetank).schedules.get(calls[-1].rule)
+    if covered is None or not any(each.others for each in clients.choices):
+        return None
+    if covered.has(calls) and not covered.counts.levels[0].left:
+        return None
+    seed = covered.counts.in_random_runs
+    covered.counts.note_random_runs(1)
+    search = ScheduleSearch(machine, BUDGET)
+    failed = search.try_random_order(_script(machine, calls), clients.choices, seed)
+    if failed is None:
+        return None
+    machine._wavetank_test.state_of(_RepeatedRuns)[repr(calls)] = failed.failure
+    return failed.failure
 
 
 def _repeat_after_all_steps(machine: ModelMachine[Any], index: int) -> MachineFailure | None:

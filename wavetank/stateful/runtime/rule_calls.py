@@ -61,6 +61,7 @@ def rule_call(
         execution = vars(self).get("_wavetank") or self._execution
         rule_run = execution.rule_run
         if rule_run is None or not rule_run.is_in_own_code:
+            execution.checks.note_model_read()
             return view(self, method(self, *args, **kwargs))
         name = _name_of_call(prefix + method.__name__, args, kwargs)
         with rule_run.making_call(name, sys._getframe(1)) as record:

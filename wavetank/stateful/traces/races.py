@@ -40,7 +40,9 @@ def _explain(log: RuleLog) -> Iterator[str]:
         yield f"{name_of_client(call)} never leaves its loop with {call.method_and_line()}"
     pauses = iter(log.clients.pauses)
     for position, mark in enumerate(log.records):
-        if mark.is_interruption:
+        if mark.is_interruption and mark.injected[0].event is Interruption.TURN:
+            yield mark.describe_interruption()
+        elif mark.is_interruption:
             is_pause = mark.injected[0].event is Interruption.PAUSE
             outlasted = f", which outlasts {_outlasted(next(pauses))}" if is_pause else ""
             event = mark.injected[0].describe_event(name_of_client(mark))
@@ -51,7 +53,7 @@ def _explain(log: RuleLog) -> Iterator[str]:
         yield _PAUSE_OPTION if max(pauses_seconds) > MAX_DELAY_SECONDS else _SHORT_PAUSE
     others = (each for each in log.injected if each.interruption not in SCHEDULE_EVENTS)
     yield from (each.text for each in others)
-    if not log.injected:
+    if all(each.interruption is Interruption.TURN for each in log.injected):
         yield "it needs no interruption: each client runs until it waits or returns"
     if log.clients.stuck:
         yield _LONG_LOOP

@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from attrs import define, field
 
-from wavetank.core.traces.places import Place
+from wavetank.core.traces.places import Injection, Interruption, Place, When
 from wavetank.stateful.execution.call_records import CallRecord
 from wavetank.stateful.user_code.call_sites import SourceLine
 
@@ -23,14 +23,27 @@ class SwitchPoint(NamedTuple):
     """A ``place`` at which a task could have been interrupted, and the lines of its call.
 
     ``pause`` is the longest pause there: 0 if none is possible, and None for the default length.
-    ``is_start`` says that the client has made no call yet.
     """
 
     place: Place
     stack: tuple[SourceLine, ...]
     may_switch: bool
     pause: float | None
-    is_start: bool
+
+
+class Choice(NamedTuple):
+    """The ``number``-th time that several tasks could run next.
+
+    ``chosen`` is the name of the one that did, and ``others`` are those that are worth trying too.
+    """
+
+    number: int
+    chosen: str
+    others: tuple[str, ...]
+
+    def turn_of(self, task: str) -> Injection:
+        """Return the injection that lets the task with this name run next."""
+        return Injection(Place(task, self.number, When.BEFORE), Interruption.TURN)
 
 
 @define(eq=False)
@@ -89,6 +102,7 @@ class ClientLog:
 
     - ``count``: their number.
     - ``points``: the switch points after the run's last injection.
+    - ``choices``: the choices of a task after that injection.
     - ``pauses``: those that have begun.
     - ``pause_limits``: the arguments ``pause`` of the calls.
     - ``stuck``: the last calls of the clients that would never have finished.
@@ -96,15 +110,27 @@ class ClientLog:
 
     count: int = 0
     points: list[SwitchPoint] = field(factory=list)
+    choices: list[Choice] = field(factory=list)
     pauses: list[Pause] = field(factory=list)
     pause_limits: set[float | None] = field(factory=set)
     stuck: list[CallRecord] = field(factory=list)
     _longest: float = 0
+    _choice_count: int = 0
 
     def add_client(self) -> int:
         """Return the number of a new client."""
         self.count += 1
         return self.count
+
+    def count_choice(self) -> int:
+        """Return the number of a new choice of a task."""
+        self._choice_count += 1
+        return self._choice_count
+
+    def note_injection(self) -> None:
+        """Forget the earlier points and choices. They belong to a run with fewer injections."""
+        self.points.clear()
+        self.choices.clear()
 
     def note_duration(self, seconds: float) -> None:
         """Record the length of a lease, of a wait, or of a whole call of ``concurrently``."""

@@ -1,10 +1,10 @@
 """Runs the tasks of one call of ``concurrently``, one at a time.
 
-A task runs until it waits or returns, and then the first one in the queue that can. Time passes
-only while none can. Any other order is an *interruption* at a *switch point*, just before or after
-a call, a read or a wait. A *switch* lets all other tasks go first, and a *pause* also holds the
-whole client back while time passes. The number of interruptions bounds the search, as in
-delay-bounded scheduling (Emmi, Qadeer and Rakamaric, POPL 2011).
+A task runs until it waits or returns, and then the first one in the queue that can, unless a *turn*
+of another is planned. Time passes only while none can. An *interruption* falls at a *switch point*,
+just before or after a call, a read or a wait. A *switch* lets all other tasks go first, and a
+*pause* also holds the whole client back while time passes. The number of interruptions bounds the
+search, and turns are free, as in context bounding (Musuvathi and Qadeer, PLDI 2007).
 """
 
 from __future__ import annotations
@@ -15,13 +15,13 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, nullcontext
 from math import inf
 from types import FrameType
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from wavetank.core.traces.places import Injection, Interruption, Place, When
 from wavetank.model.evolve import evolve
 from wavetank.stateful.execution.call_records import CallRecord
 from wavetank.stateful.execution.concurrency.blocking import BlockingGuard
-from wavetank.stateful.execution.concurrency.client_log import ClientLog, SwitchPoint
+from wavetank.stateful.execution.concurrency.client_log import Choice, ClientLog, SwitchPoint
 from wavetank.stateful.execution.concurrency.leases import live_leases
 from wavetank.stateful.execution.concurrency.pauses import Pauses
 from wavetank.stateful.execution.concurrency.stalls import SpinDetector, StallDetector
@@ -38,6 +38,17 @@ MAX_POLLED_SECONDS = 600
 """For this long, a condition of the user's is evaluated each second, and not only after steps."""
 
 _RENEWAL = "etcd.lease_keep_alive"
+
+
+class ClientOptions(NamedTuple):
+    """How ``concurrently`` was called.
+
+    - ``pause``: the longest pause, or None for the default.
+    - ``uses_results``: the procedure can tell which of two equal functions has returned what.
+    """
+
+    pause: float | None
+    uses_results: bool
 
 
 class BackgroundTask:
@@ -60,18 +71,22 @@ class Scheduler:
     """
 
     def __init__(
-        self, execution: Execution[Any], rule_run: RuleRun, log: ClientLog, pause: float | None
+        self, execution: Execution[Any], rule_run: RuleRun, log: ClientLog, options: ClientOptions
     ) -> None:
         self._execution = execution
         self._rule_run = rule_run
         self._log = log
+        self._options = options
+        self._own_call = rule_run.log.records[-1]
         self._queue: list[Task] = []
+        self._keeps_turn: Task | None = None
+        self._switched_from: Task | None = None
         self._calls: dict[Task, CallRecord] = {}
         self._numbers: Counter[str] = Counter()
         self._spins = SpinDetector()
         self._stalls = StallDetector(execution.time.now)
-        self.pauses = Pauses(execution, log, pause)
-        self.origin = rule_run.log.records[-1].stack
+        self.pauses = Pauses(execution, log, options.pause)
+        self.origin = self._own_call.stack
         self.running: Task | None = None
         self.is_abandoned = False
 
@@ -104,7 +119,8 @@ class Scheduler:
             while others := [each for each in self._queue if each.client == task.client]:
                 self._end(others[0])
         self._rule_run.raise_if_stopped()
-        if not self._execution.checks.is_paused:
+        checks = self._execution.checks
+        if not checks.is_paused or checks.awaits_only_calls:
             self._execution.check_external_steps()
 
     def _resume(self, task: Task) -> None:
@@ -160,8 +176,36 @@ class Scheduler:
             if self._conditions():
                 execution.time.step_until(self._have_all_woken, execution.time.now)
             if ready := self._ready():
-                return min(ready, key=lambda each: each.is_overtaken)
+                return self._choose(ready)
             execution.time.step_until(self._has_one_woken, self._next_stop())
+
+    def _choose(self, ready: list[Task]) -> Task:
+        """Return the task whose turn is planned. Or else return the first, and list the others."""
+        kept = self._keeps_turn
+        candidates = [each for each in ready if each is not self._switched_from] or ready
+        self._keeps_turn = None
+        self._switched_from = None
+        if kept in ready:
+            return kept
+        first = min(candidates, key=lambda each: each.is_overtaken)
+        if len(candidates) == 1:
+            return first
+        choice = Choice(self._log.count_choice(), first.name, self._rivals(first, candidates))
+        for task in candidates:
+            if self._rule_run.is_planned(turn := choice.turn_of(task.name)):
+                self._rule_run.record_interruption(turn, turn, self._own_call)
+                return task
+        self._log.choices.append(choice)
+        return first
+
+    def _rivals(self, first: Task, candidates: list[Task]) -> tuple[str, ...]:
+        """Return the names of the tasks that could change the run by going before the first."""
+        distinct = [first]
+        for task in candidates:
+            is_mirror = not self._options.uses_results and any(map(task.is_twin_of, distinct))
+            if task is not first and not is_mirror:
+                distinct.append(task)
+        return tuple(each.name for each in distinct[1:])
 
     def _unpaused(self) -> list[Task]:
         return [each for each in self._queue if not self.pauses.is_paused(each.client)]
@@ -256,7 +300,7 @@ class Scheduler:
         if previous is not None:  # a read has its result only by now
             self._check_progress(previous, caller)
         self._numbers[self._name_in_places(call)] += 1
-        self._pass_point(call, When.BEFORE, is_start=previous is None and not task.is_background)
+        self._pass_point(call, When.BEFORE)
 
     def after_call(self, call: CallRecord) -> None:
         """Pass the switch point after it. The user's records lack its outcome until it returns."""
@@ -277,7 +321,7 @@ class Scheduler:
         name = self._name_in_places(call)
         return Place(name, self._numbers[name], when)
 
-    def _pass_point(self, call: CallRecord, when: When, *, is_start: bool = False) -> None:
+    def _pass_point(self, call: CallRecord, when: When) -> None:
         """Interrupt the running task if that is planned here, or else list that it could be."""
         __tracebackhide__ = True
         task = self._task
@@ -293,19 +337,26 @@ class Scheduler:
         elif planned is not None:
             self._interrupt(planned, planned, call)
         else:
-            if self._conditions():
-                self._look_at_waiting_tasks(when)
+            if self._conditions() or (when is When.BEFORE and self._has_unchecked_variables):
+                self._let_scheduler_look(when)
             is_renewal = when is When.BEFORE and method_of(call.name) == _RENEWAL
             pause = self.pauses.longest_possible(is_renewal=is_renewal and not task.is_background)
             may_switch = len(self._ready()) > 1
-            self._log.points.append(SwitchPoint(place, call.stack, may_switch, pause, is_start))
+            self._log.points.append(SwitchPoint(place, call.stack, may_switch, pause))
 
-    def _look_at_waiting_tasks(self, when: When) -> None:
-        """Let the scheduler evaluate their conditions. The running task keeps its turn."""
+    @property
+    def _has_unchecked_variables(self) -> bool:
+        """Whether the steps of a call would check no invariant, since another is in flight."""
+        execution = self._execution
+        return execution.checks.awaits_only_calls and bool(execution.own_invariants.invariants)
+
+    def _let_scheduler_look(self, when: When) -> None:
+        """Let it evaluate invariants and conditions. The running task keeps its turn."""
         __tracebackhide__ = True
         task = self._task
         self._queue.remove(task)
         self._queue.insert(0, task)
+        self._keeps_turn = task
         self._suspend_at(when)
 
     def _suspend_at(self, when: When) -> None:
@@ -324,6 +375,8 @@ class Scheduler:
         if actual.event is Interruption.PAUSE:
             self.pauses.begin(task.client, actual.place.pause)
             held += (each for each in self._queue if each.client == task.client and each != task)
+        else:
+            self._switched_from = task
         for each in held:
             each.note_overtaken()
             self._move_to_end(each)

@@ -105,6 +105,12 @@ class Task:
         """Whether the caller is on its greenlet, and not on another thread."""
         return self._current() is self._greenlet
 
+    def is_twin_of(self, other: Task) -> bool:
+        """Return whether both are clients with the same function, and neither has begun."""
+        has_begun = bool(self._greenlet or other._greenlet)
+        is_background = self.is_background or other.is_background
+        return not has_begun and not is_background and self._function == other._function
+
     def is_due(self, now: float) -> bool:
         """Return whether it waits for nothing."""
         return self.wait is None or self.wait.is_met or self.wait.deadline <= now
