@@ -110,7 +110,10 @@ def wait_for_convergence(execution: Execution[Any], max_rounds: int) -> bool:
 
 
 def run_concurrently(
-    machine: ModelMachine[Any], functions: Sequence[Callable[[], T]], pause: float | None
+    machine: ModelMachine[Any],
+    functions: Sequence[Callable[[], T]],
+    pause: float | None,
+    cut_off: float,
 ) -> list[T]:
     """Run functions as the clients of the present procedure, and return their results."""
     __tracebackhide__ = True
@@ -122,9 +125,10 @@ def run_concurrently(
     for each in functions:
         _require_plain_function("concurrently", each)
     limit = None if pause is None else rounded_up(validate_seconds("concurrently: pause", pause))
+    longest_cut_off = rounded_up(validate_seconds("concurrently: cut_off", cut_off))
     if is_plain_test(machine):
         warn_if_test_passes(machine, "a plain test tries only one schedule of concurrently")
-    options = ClientOptions(limit, is_result_used(users_frame()))
+    options = ClientOptions(limit, is_result_used(users_frame()), longest_cut_off)
     return cast("list[T]", rule_run.run_clients(functions, options))
 
 

@@ -56,6 +56,8 @@ class Interruption(Enum):
     """The other clients of ``concurrently`` go first. No time passes."""
     PAUSE = "pause"
     """A client does nothing, while the others go on and time passes."""
+    CUT_OFF = "cut off"
+    """A client goes on running, but nothing gets through between it and the servers."""
     TURN = "turn"
     """A task runs next, although another is first in the queue. That interrupts no client.
 
@@ -65,7 +67,9 @@ class Interruption(Enum):
 
 DELAY_EVENTS = (Interruption.DELAY, Interruption.DELAYS)
 
-SCHEDULE_EVENTS = (Interruption.SWITCH, Interruption.PAUSE, Interruption.TURN)
+ABSENCE_EVENTS = (Interruption.PAUSE, Interruption.CUT_OFF)
+
+SCHEDULE_EVENTS = (Interruption.SWITCH, *ABSENCE_EVENTS, Interruption.TURN)
 
 MAX_DELAY_SECONDS = 2
 """The longest time between two calls of a procedure."""
@@ -80,6 +84,7 @@ _SENTENCES = {
     Interruption.DELAYS: "the procedure takes {} s between its calls",
     Interruption.SWITCH: "{client} is overtaken",
     Interruption.PAUSE: "{client} pauses for {pause} s",
+    Interruption.CUT_OFF: "{client} is cut off for {pause} s",
     Interruption.TURN: "{call} goes next",
 }
 
@@ -95,6 +100,12 @@ class Injection:
 
     place: Place
     event: Action | Interruption
+
+    def describe_moment(self) -> str:
+        """Return the words that relate it to its call, such as ``before``."""
+        if self.event is Interruption.CUT_OFF and self.place.when is When.AFTER:
+            return "before the reply to"
+        return self.place.when.value
 
     def describe_event(self, client: str = "a client") -> str:
         """Return a sentence such as ``host cp2 loses power``."""

@@ -76,7 +76,7 @@ class CallRecord:
         event = injection.describe_event(f"client {self.client}")
         if injection.event is Interruption.TURN:
             return event
-        return f"{event} {injection.place.when.value} {self.method_and_line()}"
+        return f"{event} {injection.describe_moment()} {self.method_and_line()}"
 
     def method_and_line(self) -> str:
         """Return a text such as ``etcd.put on line 12``."""

@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from attrs import define, field, frozen
 
-from wavetank.core.traces.places import format_seconds
+from wavetank.core.traces.places import Injection, Interruption, format_seconds
 from wavetank.engine.inside_summary import Progress
 from wavetank.invariants.plurals import format_count, join_first
 from wavetank.model.interface import Action
@@ -35,7 +35,8 @@ class ScheduleCounts:
     - ``with_fault``: those with a fault and an interruption.
     - ``in_random_runs``: those with the arguments, the earlier rules or the order of a random run.
     - ``longest_pause``: the seconds of that.
-    - ``shortest_cut``: the least seconds after which a pause has ended because others were polling.
+    - ``earliest_end``: the least seconds after which a pause has ended because others were polling.
+    - ``longest_cut_off``: the most seconds for which a client was to be cut off.
     - ``forbids_pauses``: whether a call of ``concurrently`` had ``pause=0``.
     - ``omits_built_ins``: whether they lack the built-in invariants that the other runs check.
     """
@@ -45,18 +46,22 @@ class ScheduleCounts:
     with_fault: int = 0
     in_random_runs: int = 0
     longest_pause: float = 0
-    shortest_cut: float = inf
+    earliest_end: float = inf
+    longest_cut_off: float = 0
     forbids_pauses: bool = False
     omits_built_ins: bool = False
 
-    def note_run(self, clients: ClientLog) -> None:
+    def note_run(self, clients: ClientLog, plan: Sequence[Injection]) -> None:
         """Count a schedule without a fault."""
         self.played += 1
         self.forbids_pauses |= 0 in clients.pause_limits
         for each in clients.pauses[:1]:
             self.longest_pause = max(self.longest_pause, each.length)
             if each.is_cut_short:
-                self.shortest_cut = min(self.shortest_cut, each.length)
+                self.earliest_end = min(self.earliest_end, each.length)
+        for injection in plan:
+            if injection.event is Interruption.CUT_OFF:
+                self.longest_cut_off = max(self.longest_cut_off, injection.place.pause)
 
     def add_level(self, progress: Progress) -> None:
         """Record how far the search has got with the next number of interruptions."""
@@ -114,12 +119,17 @@ class ScheduleCoverage:
             yield "not tried: faults together with interruptions"
         if counts.forbids_pauses:
             yield f"not tried: pauses in {self.rule} (pause=0)"
+        if counts.longest_cut_off:
+            seconds = f"{format_seconds(counts.longest_cut_off)} s"
+            yield f"assumed: one client is cut off in a run of {self.rule}, for up to {seconds}"
+        else:
+            yield f"not tried: cutting off a client of {self.rule}"
         if counts.omits_built_ins:
             yield f"not tried: the built-in invariants in the schedules of {self.rule}"
         if counts.longest_pause:
             seconds = f"{format_seconds(counts.longest_pause)} s"
-            if counts.shortest_cut < counts.longest_pause:
-                seconds += f" ({format_seconds(counts.shortest_cut)} s while the others poll fast)"
+            if counts.earliest_end < counts.longest_pause:
+                seconds += f" ({format_seconds(counts.earliest_end)} s while the others poll fast)"
             yield f"assumed: one pause in a run of {self.rule}, of up to {seconds}"
 
     def _describe_levels(self) -> Iterator[str]:
@@ -130,7 +140,8 @@ class ScheduleCoverage:
             total = sum(each.played for each in whole)
             schedules = f"all {total:,} schedules" if total > 1 else "the only schedule"
             most = format_count(len(whole) - 1, "interruption")
-            yield f"complete: {schedules} of {self.rule} with at most {most}, {scope}"
+            orders = ", in every order" if total > 1 else ""
+            yield f"complete: {schedules} of {self.rule} with at most {most}, {scope}{orders}"
         sampled = [
             f"{each} with {format_count(count, 'interruption')}"
             for count, each in enumerate(levels)

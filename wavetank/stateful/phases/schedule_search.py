@@ -1,8 +1,8 @@
 """Searches the schedules of one procedure that calls ``concurrently``, fewest interruptions first.
 
 A *schedule* is a call of the procedure with a plan of interruptions and turns. Each run lists the
-switch points and the choices after its last one, and so the schedules with one more. A pause is
-first tried at its full length, which shows the moments at which it is worth ending it sooner.
+switch points and the choices after its last one, and so the schedules with one more. A pause or a
+cut-off is first tried at its full length, which shows the moments at which it is worth ending it.
 
 A *level* has the schedules with one number of interruptions, in every order of the clients. Those
 with only switches go first. The orders can be countless, so the schedules with turns have a budget
@@ -27,7 +27,7 @@ from attrs import define, evolve, frozen
 from wavetank.core.algorithms.round_robin import interleave
 from wavetank.core.runs.step_failures import small_steps_checked
 from wavetank.core.settings.model_checks import check_model_given
-from wavetank.core.traces.places import Injection, Interruption, When
+from wavetank.core.traces.places import ABSENCE_EVENTS, Injection, Interruption, When
 from wavetank.engine.inside_summary import Progress
 from wavetank.engine.progress import show_progress
 from wavetank.model.grouping import group_by
@@ -83,7 +83,7 @@ class Schedule:
 
     - ``lines``: where each interruption is in the user's code, whichever client is there.
     - ``penalty``: the rounds that it misses, since it probably repeats another schedule.
-    - ``is_shortened``: its last injection is a pause that ends before its full length.
+    - ``is_shortened``: its last interruption ends before its full length.
     """
 
     script: MachineScript
@@ -111,10 +111,10 @@ class Schedule:
         """Return the schedule with one more turn."""
         return evolve(self, plan=(*self.plan, turn))
 
-    def with_pause(self, position: int, seconds: float) -> Schedule:
-        """Return the schedule in which one pause has another length. A switch has none."""
+    def with_length(self, position: int, seconds: float) -> Schedule:
+        """Return the schedule in which a pause or a cut-off has another length. 0 is a switch."""
         place = evolve(self.plan[position].place, pause=seconds)
-        changed = Injection(place, Interruption.PAUSE if seconds else Interruption.SWITCH)
+        changed = Injection(place, self.plan[position].event if seconds else Interruption.SWITCH)
         plan = (*self.plan[:position], changed, *self.plan[position + 1 :])
         return evolve(self, plan=plan, is_shortened=True)
 
@@ -331,10 +331,10 @@ class ScheduleSearch:
             return
         level.progress.played += 1
         self._passed[len(schedule.plan)].append(schedule)
-        self.counts.note_run(log.clients)
-        if _ends_with_full_pause(schedule):
-            for seconds in _spread(log.clients.pauses[-1].shorter_lengths()):
-                level.add(schedule.with_pause(len(schedule.plan) - 1, seconds))
+        self.counts.note_run(log.clients, schedule.plan)
+        if _ends_with_full_absence(schedule):
+            for seconds in _spread(log.clients.absences[-1].shorter_lengths()):
+                level.add(schedule.with_length(len(schedule.plan) - 1, seconds))
         parent = evolve(schedule, penalty=schedule.penalty + self._is_repetition(schedule, log))
         for child in _with_turn(parent, log.clients):
             level.add(child)
@@ -354,7 +354,9 @@ class ScheduleSearch:
         """Return the log of the call, or None if it has missed a part of its plan."""
         failure, log = self._run(schedule, lists_places=lists_places)
         if failure is not None:
-            shortest = self._with_shortest_pause(schedule, failure, log)
+            shortest = schedule
+            for event in ABSENCE_EVENTS:
+                shortest = self._with_shortest(event, shortest, failure, log)
             raise _Failed(FailedSchedule(shortest, self.repeat(shortest) or failure))
         has_ended = log is not None and log.seconds is not None
         return log if log and has_ended and len(log.injected) == len(schedule.plan) else None
@@ -380,20 +382,20 @@ class ScheduleSearch:
         self._work += CALL_COST * len(log.records) if log else 0
         return failure, log
 
-    def _with_shortest_pause(
-        self, schedule: Schedule, failure: MachineFailure, log: RuleLog | None
+    def _with_shortest(
+        self, event: Interruption, schedule: Schedule, failure: MachineFailure, log: RuleLog | None
     ) -> Schedule:
-        """Return the schedule with the shortest pause that fails alike, which may be a switch."""
-        pauses = log.clients.pauses if log and log.clients else []
-        positions = [n for n, each in enumerate(schedule.plan) if each.event is Interruption.PAUSE]
-        if not pauses:
+        """Return the schedule with the shortest pause or cut-off that fails alike, or a switch."""
+        absences = log.clients.absences_by(event) if log and log.clients else []
+        positions = [n for n, each in enumerate(schedule.plan) if each.event is event]
+        if not absences:
             return schedule
-        first = pauses[0]
+        first = absences[0]
         for seconds in (0, *_spread(first.shorter_lengths()), first.length):
             shorter = schedule
-            for position, pause in zip(positions, pauses, strict=False):  # they end together
-                shorter = shorter.with_pause(
-                    position, max(seconds - (pause.start - first.start), 0)
+            for position, absence in zip(positions, absences, strict=False):  # they end together
+                shorter = shorter.with_length(
+                    position, max(seconds - (absence.start - first.start), 0)
                 )
             if shorter.plan == schedule.plan:
                 break
@@ -403,10 +405,12 @@ class ScheduleSearch:
         return schedule
 
 
-def _ends_with_full_pause(schedule: Schedule) -> bool:
+def _ends_with_full_absence(schedule: Schedule) -> bool:
+    """A second pause has the end of the first."""
     events = [each.event for each in schedule.plan]
-    is_first = events.count(Interruption.PAUSE) == 1
-    return is_first and events[-1] is Interruption.PAUSE and not schedule.is_shortened
+    if not events or schedule.is_shortened:
+        return False
+    return events[-1] in ABSENCE_EVENTS and events.count(events[-1]) == 1
 
 
 def _spread(lengths: list[float]) -> list[float]:
@@ -428,7 +432,7 @@ def _with_interruption(parent: Schedule, clients: ClientLog) -> Iterator[Schedul
     The point after a call differs from that before the next one only by the code between them. A
     pause costs more than a switch, but one that another client shares is rare.
     """
-    for place, stack, may_switch, pause in clients.points:
+    for place, stack, may_switch, pause, cut_off in clients.points:
         is_after = place.when is When.AFTER
         if may_switch:
             switch = Injection(place, Interruption.SWITCH)
@@ -438,3 +442,6 @@ def _with_interruption(parent: Schedule, clients: ClientLog) -> Iterator[Schedul
             injection = Injection(evolve(place, pause=seconds), Interruption.PAUSE)
             penalty = -parent.penalty - SHARED_PAUSE_HEAD_START if clients.pauses else 1 + is_after
             yield parent.then(injection, (stack, is_after, Interruption.PAUSE), penalty)
+        if cut_off:
+            injection = Injection(evolve(place, pause=cut_off), Interruption.CUT_OFF)
+            yield parent.then(injection, (stack, is_after, Interruption.CUT_OFF), 1 + is_after)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Hashable
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from attrs import define, field
 
@@ -23,12 +23,14 @@ class SwitchPoint(NamedTuple):
     """A ``place`` at which a task could have been interrupted, and the lines of its call.
 
     ``pause`` is the longest pause there: 0 if none is possible, and None for the default length.
+    ``cut_off`` is the longest time for which its client could have been cut off there.
     """
 
     place: Place
     stack: tuple[SourceLine, ...]
-    may_switch: bool
-    pause: float | None
+    may_switch: bool = False
+    pause: float | None = 0
+    cut_off: float = 0
 
 
 class Choice(NamedTuple):
@@ -47,18 +49,22 @@ class Choice(NamedTuple):
 
 
 @define(eq=False)
-class Pause:
-    """The client with the number ``client`` does nothing from the time ``start`` to ``end``.
+class Absence:
+    """The client with the number ``client`` is paused or cut off from ``start`` to ``end``.
 
-    - ``calls``: the number of calls that the other clients have begun meanwhile.
+    - ``event``: which of the two it is.
+    - ``state``: the model's state at its start, which is the last that the client's watches see.
+    - ``calls``: the number of calls that the clients have begun meanwhile.
     - ``leases``: the names of those that it has outlasted.
     - ``waits``: the waits of other clients that it has outlasted, by their lines.
     - ``is_cut_short``: it has ended early, because the others were polling fast.
     """
 
+    event: Interruption
     client: int
     start: float
     end: float
+    state: Any = field(repr=False)
     calls: int = 0
     leases: tuple[str, ...] = ()
     waits: dict[Hashable, CallRecord] = field(factory=dict)
@@ -71,7 +77,7 @@ class Pause:
         return self.end - self.start
 
     def note_activity(self, line: Hashable, now: float) -> None:
-        """Record that another client is at a switch point."""
+        """Record that a client is at a switch point."""
         self.calls += 1
         if len(self._moments[line]) < MOMENTS_PER_LINE:
             self._moments[line].add(now)
@@ -91,7 +97,7 @@ class Pause:
         self.is_cut_short = True
 
     def shorter_lengths(self) -> list[float]:
-        """Return the lengths at which another client has just done something new."""
+        """Return the lengths at which a client has just done something new."""
         moments = {each for found in self._moments.values() for each in found}
         return sorted(each - self.start for each in moments if self.start < each < self.end)
 
@@ -103,7 +109,7 @@ class ClientLog:
     - ``count``: their number.
     - ``points``: the switch points after the run's last injection.
     - ``choices``: the choices of a task after that injection.
-    - ``pauses``: those that have begun.
+    - ``absences``: the pauses and the cut-off that have begun.
     - ``pause_limits``: the arguments ``pause`` of the calls.
     - ``stuck``: the last calls of the clients that would never have finished.
     """
@@ -111,7 +117,7 @@ class ClientLog:
     count: int = 0
     points: list[SwitchPoint] = field(factory=list)
     choices: list[Choice] = field(factory=list)
-    pauses: list[Pause] = field(factory=list)
+    absences: list[Absence] = field(factory=list)
     pause_limits: set[float | None] = field(factory=set)
     stuck: list[CallRecord] = field(factory=list)
     _longest: float = 0
@@ -121,6 +127,25 @@ class ClientLog:
         """Return the number of a new client."""
         self.count += 1
         return self.count
+
+    def absences_by(self, event: Interruption) -> list[Absence]:
+        """Return the pauses or the cut-offs."""
+        return [each for each in self.absences if each.event is event]
+
+    @property
+    def pauses(self) -> list[Absence]:
+        """The first pause, and one that shares its time."""
+        return self.absences_by(Interruption.PAUSE)
+
+    @property
+    def cut_offs(self) -> list[Absence]:
+        """There is at most one."""
+        return self.absences_by(Interruption.CUT_OFF)
+
+    @property
+    def absent_seconds(self) -> float:
+        """The length of the pause, and that of the cut-off."""
+        return sum(each.length for each in (*self.pauses[:1], *self.cut_offs))
 
     def count_choice(self) -> int:
         """Return the number of a new choice of a task."""

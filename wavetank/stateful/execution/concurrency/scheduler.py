@@ -3,8 +3,9 @@
 A task runs until it waits or returns, and then the first one in the queue that can, unless a *turn*
 of another is planned. Time passes only while none can. An *interruption* falls at a *switch point*,
 just before or after a call, a read or a wait. A *switch* lets all other tasks go first, and a
-*pause* also holds the whole client back while time passes. The number of interruptions bounds the
-search, and turns are free, as in context bounding (Musuvathi and Qadeer, PLDI 2007).
+*pause* also holds the whole client back while time passes. A client that is *cut off* goes on, but
+its requests are held up (``clients/network.py``). The number of interruptions bounds the search,
+and turns are free, as in context bounding (Musuvathi and Qadeer, PLDI 2007).
 """
 
 from __future__ import annotations
@@ -45,10 +46,12 @@ class ClientOptions(NamedTuple):
 
     - ``pause``: the longest pause, or None for the default.
     - ``uses_results``: the procedure can tell which of two equal functions has returned what.
+    - ``cut_off``: the longest time for which a client is cut off.
     """
 
     pause: float | None
     uses_results: bool
+    cut_off: float = 0
 
 
 class BackgroundTask:
@@ -301,6 +304,8 @@ class Scheduler:
             self._check_progress(previous, caller)
         self._numbers[self._name_in_places(call)] += 1
         self._pass_point(call, When.BEFORE)
+        if call.name != STATE_READ:
+            self.pass_cut_off_point(call, self.place_of(call, When.BEFORE))
 
     def after_call(self, call: CallRecord) -> None:
         """Pass the switch point after it. The user's records lack its outcome until it returns."""
@@ -329,7 +334,9 @@ class Scheduler:
             return
         self.pauses.note_point((task.name, call.stack, when))
         place = self.place_of(call, when)
-        planned = self._rule_run.planned_interruption(place)
+        planned = self._rule_run.planned_interruption(
+            place, Interruption.SWITCH, Interruption.PAUSE
+        )
         if planned is not None and planned.event is Interruption.PAUSE:
             seconds = self.pauses.allowed(planned.place.pause)
             happening = Injection(evolve(place, pause=seconds), Interruption.PAUSE)
@@ -343,6 +350,20 @@ class Scheduler:
             pause = self.pauses.longest_possible(is_renewal=is_renewal and not task.is_background)
             may_switch = len(self._ready()) > 1
             self._log.points.append(SwitchPoint(place, call.stack, may_switch, pause))
+
+    def pass_cut_off_point(self, call: CallRecord, place: Place) -> None:
+        """Cut the running client off if that is planned here, or else list that it could be."""
+        longest = self._options.cut_off
+        if not longest or self._log.cut_offs or self._task.is_ending:
+            return
+        planned = self._rule_run.planned_interruption(place, Interruption.CUT_OFF)
+        if planned is None:
+            self._log.points.append(SwitchPoint(place, call.stack, cut_off=longest))
+            return
+        seconds = min(planned.place.pause, longest)  # a trace may be older than the argument
+        actual = Injection(evolve(place, pause=seconds), Interruption.CUT_OFF)
+        self._rule_run.record_interruption(planned, actual, call)
+        self.pauses.begin(Interruption.CUT_OFF, self._task.client, seconds)
 
     @property
     def _has_unchecked_variables(self) -> bool:
@@ -373,7 +394,7 @@ class Scheduler:
         self._rule_run.record_interruption(planned, actual, call)
         held = [task]
         if actual.event is Interruption.PAUSE:
-            self.pauses.begin(task.client, actual.place.pause)
+            self.pauses.begin(Interruption.PAUSE, task.client, actual.place.pause)
             held += (each for each in self._queue if each.client == task.client and each != task)
         else:
             self._switched_from = task
