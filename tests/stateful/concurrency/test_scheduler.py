@@ -352,6 +352,8 @@ async def coroutine():
         (lambda self: self.concurrently(coroutine), "expected a function without yield or async"),
         (lambda self: self.concurrently(self.value), "'key'; pass it with functools.partial"),
         (lambda self: self.concurrently(pause=-1), "pause: expected seconds, 0 or more"),
+        (lambda self: self.concurrently(cut_off=-1), "cut_off: expected seconds, 0 or more"),
+        (lambda self: self.concurrently(cut_off=True), "cut_off: expected seconds, 0 or more"),
         (lambda self: self.concurrently(self.concurrently), "in one of its clients, use in_back"),
         (lambda self: self.in_background(print), "in a function that concurrently runs"),
     ],

@@ -19,7 +19,7 @@ from wavetank.model.cluster.client_requests import (
 from wavetank.model.cluster.failures import LoseAnswer
 from wavetank.model.cluster.hosts import topology_of
 from wavetank.model.cluster.system_objects import without_system_objects
-from wavetank.stateful.clients.network import Request
+from wavetank.stateful.clients.network import CONNECT_SECONDS, Request, present_cut_off
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.runtime.rule_calls import ClientCall, rule_call, rule_calls, sends_no_request
 from wavetank.stateful.uses import Use
@@ -144,6 +144,7 @@ def _as_request(call: ClientCall) -> Request[ApiCall]:
         timeout,
         send_late=call.for_later(client) if is_write else None,
         is_awaited=call.kwargs.get("wait", True),
+        connect_timeout=CONNECT_SECONDS,
     )
 
 
@@ -201,7 +202,9 @@ class ApiClient:
         The informer starts with the first request to its API server.
         """
         client = api_client_name(self._named_server("watched"))
-        informers = self._plane.informers.get(ConfigMap.kind)
+        cut_off = present_cut_off(self._execution)
+        plane = self._plane if cut_off is None else control_plane_of(cut_off.state)
+        informers = plane.informers.get(ConfigMap.kind)
         informer = None if informers is None else informers.get(client)
         objects = () if informer is None else informer.objects.objects.values()
         return _names_of(self._execution, [each.obj for each in objects])

@@ -56,7 +56,7 @@ from wavetank.model.etcd.requests import (
 from wavetank.model.etcd.ticks import needs_ticks
 from wavetank.model.etcd.watch_stream import WatchCreate, WatchResponse, is_empty_watch_range
 from wavetank.model.semantic_types import MemberId
-from wavetank.stateful.clients.network import Request
+from wavetank.stateful.clients.network import Request, events_get_through
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.runtime.rule_calls import ClientCall, rule_call, rule_calls
 from wavetank.stateful.runtime.seconds import is_duration
@@ -361,6 +361,7 @@ class EtcdWatch:
         self._execution = client._execution
         self._number = number
         self._polled = 0
+        self._revision = 0
 
     def __bool__(self) -> Literal[True]:  # lets a type checker rule out an error
         return True
@@ -377,7 +378,10 @@ class EtcdWatch:
         """
         _require_seconds("poll: timeout", timeout)
         client = self._client
-        client._wait(self._has_news, self._execution.time.after(timeout))
+        deadline = self._execution.time.after(timeout)
+        client._wait(self._has_news, deadline)
+        if not events_get_through(self._execution, deadline):
+            return WatchResponse(self._number, revision=self._revision)
         client._wait(lambda: False, self._execution.time.clock)  # for all that is on its way
         subscription = client._state.client(client._name).watches.get(f"t{self._number}")
         if subscription is None:
@@ -385,6 +389,7 @@ class EtcdWatch:
         responses = subscription.received
         events = tuple(event for each in responses[self._polled :] for event in each.events)
         self._polled = len(responses)
+        self._revision = subscription.seen
         compacted = responses[-1].compact_revision if responses else 0
         return WatchResponse(
             self._number,

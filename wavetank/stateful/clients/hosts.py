@@ -22,7 +22,7 @@ from wavetank.model.cluster.host_operations import (
 )
 from wavetank.model.cluster.host_status import HostStatus, host_status
 from wavetank.model.cluster.hosts import all_hosts, has_hosts, is_removed, topology_of
-from wavetank.stateful.clients.network import Request
+from wavetank.stateful.clients.network import CONNECT_SECONDS, Request
 from wavetank.stateful.clients.node_operations import checked_count
 from wavetank.stateful.execution.operations import take_extra_operation
 from wavetank.stateful.pass_warnings import note_call
@@ -58,7 +58,7 @@ def _as_request(call: ClientCall) -> Request[HostAnswer]:
         named = call.arguments.get("host") or call.arguments.get("name", "")
         return HostAnswer(named if lost is None else lost.host, "the request timed out")
 
-    return Request(call.send, timed_out)
+    return Request(call.send, timed_out, connect_timeout=CONNECT_SECONDS)
 
 
 @rule_calls("hosts", _as_request)

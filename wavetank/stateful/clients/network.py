@@ -1,7 +1,8 @@
 """The network between a procedure and its servers. Every client sends its requests through it.
 
 In a procedure with ``lost_replies``, the search loses one request or reply, or breaks one watch.
-A lost write may still arrive (``execution/late_writes.py``).
+A lost write may still arrive (``execution/late_writes.py``). While a client of ``concurrently`` is
+cut off, its requests and their replies wait for the network to return, or time out.
 
 This module must stay outside ``execution/``, for the reason that ``runtime/rule_calls.py`` gives.
 """
@@ -17,6 +18,7 @@ from attrs import frozen
 from wavetank.core.traces.places import MAX_LATE_SECONDS, Interruption, Place, When
 
 if TYPE_CHECKING:
+    from wavetank.stateful.execution.concurrency.client_log import Absence
     from wavetank.stateful.execution.execution import Execution
 
 T = TypeVar("T")
@@ -27,6 +29,11 @@ QUICK_FAILURE_SECONDS = 1
 SLOW_FAILURE_SECONDS = 34
 """The time after which kube-apiserver gives up a write (``requestTimeoutUpperBound`` in
 ``apiserver/pkg/endpoints/handlers/rest.go``).
+"""
+
+CONNECT_SECONDS = 10
+"""The time for which a Go client tries to reach a server (``TLSHandshakeTimeout`` in
+``client-go/transport/cache.go``).
 """
 
 
@@ -41,6 +48,7 @@ class Request(Generic[T]):
     - ``failures``: those after which the server or a proxy may give up, shortest first.
     - ``send_late``: for a write, performs it after its caller has given up.
     - ``is_awaited``: the caller waits for the result. Otherwise ``timed_out`` is called at once.
+    - ``connect_timeout``: the seconds after which the caller gives up if it is cut off.
     """
 
     send: Callable[[], T]
@@ -49,6 +57,7 @@ class Request(Generic[T]):
     failures: tuple[float, ...] = (QUICK_FAILURE_SECONDS, SLOW_FAILURE_SECONDS)
     send_late: Callable[[], object] | None = None
     is_awaited: bool = True
+    connect_timeout: float = inf
 
     def failure_seconds(self) -> list[float]:
         """Return each time that a failure can take, shortest first."""
@@ -60,6 +69,10 @@ def exchange(execution: Execution[Any], request: Request[T]) -> T:
     __tracebackhide__ = True
     rule_run = execution.rule_run
     assert rule_run is not None
+    began = execution.time.now
+    patience = min(request.timeout, request.connect_timeout)
+    if not _gets_through(execution, request, patience):
+        return time_out(execution, request, patience)
     may_lose_request = rule_run.may_lose and not execution.kubectl.expects_rejection
     if may_lose_request and (lost := rule_run.inject(Interruption.LOST_REQUEST, When.BEFORE)):
         seconds = _planned_seconds(request, lost)
@@ -73,6 +86,11 @@ def exchange(execution: Execution[Any], request: Request[T]) -> T:
     may_lose_reply = has_acted and rule_run.may_lose and bool(reply)
     if may_lose_reply and (lost := rule_run.inject(Interruption.LOST_REPLY, When.AFTER)):
         return time_out(execution, request, _planned_seconds(request, lost), reply)
+
+    rule_run.pass_reply()
+    patience = max(patience - (execution.time.now - began), 0)
+    if not _gets_through(execution, request, patience):
+        return time_out(execution, request, patience, reply)
 
     rule_run.note_result(reply)
     # A place stores no length that only the caller decides, so that an edit can change it.
@@ -97,6 +115,35 @@ def time_out(
     if seconds and request.is_awaited:
         execution.time.run_for(seconds)
     return execution.rule_run.noted(request.timed_out(reply, seconds))
+
+
+def present_cut_off(execution: Execution[Any]) -> Absence | None:
+    """Return the cut-off of the running client of ``concurrently``, while it lasts."""
+    clients = execution.running_clients
+    if clients is None or clients.running is None:
+        return None
+    return clients.pauses.cut_off_of(clients.running.client)
+
+
+def _gets_through(execution: Execution[Any], request: Request[Any], patience: float) -> bool:
+    """Wait while the running client is cut off, unless that outlasts its ``patience``."""
+    __tracebackhide__ = True
+    if (cut_off := present_cut_off(execution)) is None:
+        return True
+    seconds = cut_off.end - execution.time.now
+    if patience <= seconds or not request.is_awaited:
+        return False
+    execution.time.run_for(seconds)
+    return True
+
+
+def events_get_through(execution: Execution[Any], deadline: float) -> bool:
+    """Let a watch wait while its client is cut off. Return whether that ends by the deadline."""
+    __tracebackhide__ = True
+    if (cut_off := present_cut_off(execution)) is None:
+        return True
+    execution.time.run_for(max(min(cut_off.end, deadline) - execution.time.now, 0))
+    return cut_off.end <= execution.time.now
 
 
 def breaks_watch(execution: Execution[Any]) -> bool:

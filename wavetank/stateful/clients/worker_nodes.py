@@ -20,7 +20,7 @@ from wavetank.model.cluster.worker_operations import (
 )
 from wavetank.model.cluster.worker_status import WorkerStatus, worker_status
 from wavetank.model.controllers.topology_hints import CONTROL_PLANE_LABELS
-from wavetank.stateful.clients.network import Request
+from wavetank.stateful.clients.network import CONNECT_SECONDS, Request
 from wavetank.stateful.clients.node_operations import checked_count
 from wavetank.stateful.execution.operations import take_extra_operation
 from wavetank.stateful.pass_warnings import note_call
@@ -53,7 +53,7 @@ def _as_request(call: ClientCall) -> Request[WorkerAnswer]:
     def timed_out(lost: WorkerAnswer | None, _seconds: float) -> WorkerAnswer:
         return WorkerAnswer(call.arguments["node"] if lost is None else lost.node, _TIMEOUT)
 
-    return Request(call.send, timed_out)
+    return Request(call.send, timed_out, connect_timeout=CONNECT_SECONDS)
 
 
 @rule_calls("workers", _as_request)

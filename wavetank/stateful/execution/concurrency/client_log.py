@@ -53,7 +53,7 @@ class Absence:
     """The client with the number ``client`` is paused or cut off from ``start`` to ``end``.
 
     - ``event``: which of the two it is.
-    - ``state``: the model's state at its start, which is the last that the client's watches see.
+    - ``state``: the model's state at its start, which is the last that the client's informer sees.
     - ``calls``: the number of calls that the clients have begun meanwhile.
     - ``leases``: the names of those that it has outlasted.
     - ``waits``: the waits of other clients that it has outlasted, by their lines.

@@ -1,0 +1,178 @@
+"""A client that is cut off goes on running, while nothing gets through to it or from it."""
+
+import time
+from functools import partial
+
+import pytest
+from hypothesis.stateful import invariant
+
+from tests.stateful.apps import counterexample, run_test
+from tests.stateful.concurrency.machines import (
+    Etcd,
+    Kube,
+    brief,
+    config_map,
+    failure_of,
+    interruptions,
+    machine_of,
+    summary_of,
+)
+from wavetank import ControlPlaneConfig
+from wavetank.core.traces.trace_file import dump_trace, load_trace
+from wavetank.etcd import Compare, Put
+from wavetank.stateful import FullMachine, procedure
+
+pytestmark = pytest.mark.slow
+
+
+class Election(Etcd):
+    steps_down = False
+
+    def __init__(self):
+        super().__init__()
+        self.leaders = set()
+
+    def campaign(self, name):
+        etcd = self.etcd_client(timeout=1)
+        for _ in range(3):
+            lease = etcd.lease_grant(4)
+            won = lease and etcd.txn(
+                [Compare("leader", "version", 0)], [Put("leader", name, lease.id)]
+            )
+            if won and won.succeeded:
+                return self.lead(etcd, name, lease.id)
+            time.sleep(3)
+        return None
+
+    def lead(self, etcd, name, lease):
+        self.leaders.add(name)
+        for _ in range(7):
+            if not etcd.lease_keep_alive(lease) and self.steps_down:
+                break
+            time.sleep(1)
+        self.leaders.remove(name)
+
+    @procedure
+    def go(self):
+        clients = (partial(self.campaign, name) for name in "ab")
+        self.concurrently(*clients, pause=0, cut_off=30)
+
+    @invariant()
+    def one_leader(self):
+        assert len(self.leaders) <= 1
+
+
+def test_a_leader_that_ignores_timeouts_leads_beside_the_next(monkeypatch):
+    monkeypatch.setattr("wavetank.stateful.phases.schedules.BUDGET", 20_000)
+    trace = counterexample(Election)
+    assert interruptions(trace) == ["cut off"]
+    assert trace.machine.calls[0].inside[0].place.pause < 30
+    cause = brief(trace, "Cause")
+    assert "client 1 (campaign) is cut off for " in cause
+    assert "which outlasts lease 101 (TTL 4 s)" in cause
+    assert "pause" not in cause + brief(trace, "Calls")
+    trace = load_trace(dump_trace(trace), "trace.json")
+    assert Election.replay_trace(trace).outcome == "same"
+
+    monkeypatch.setattr(Election, "steps_down", True)
+    assert Election.replay_trace(trace).outcome == "holds"
+    summary = run_test(Election, is_brief=True, is_verbose=False)
+    assert "one client is cut off in a run of go, for up to 30 s" in summary
+
+
+def outcomes(call, base=Etcd, cut_off=30):
+    """Return whether one call has succeeded and how long it took, in all schedules."""
+    found = set()
+
+    def go(self):
+        def client():
+            began = time.time()
+            found.add((bool(call(self)), time.time() - began))
+
+        self.concurrently(client, pause=0, cut_off=cut_off)
+
+    summary_of(go, base)
+    return found
+
+
+class Hosted(FullMachine):
+    control_plane = ControlPlaneConfig()
+    start_converged = True
+    faults = {}
+    built_in_rules = False
+
+
+@pytest.mark.parametrize(
+    ("base", "call", "seconds"),
+    [
+        (Etcd, lambda self: self.etcd_client(timeout=3).get("a"), 3),
+        (Kube, lambda self: self.kubectl.create(config_map("a")), 10),
+        (Hosted, lambda self: self.api_client().create("a"), 10),
+    ],
+    ids=["etcd_client", "kubectl", "api_client"],
+)
+def test_a_call_of_each_client_times_out_and_takes_time(base, call, seconds):
+    assert outcomes(call, base) == {(True, 0), (False, seconds)}
+
+
+def test_a_call_with_a_longer_timeout_hangs_until_the_network_returns():
+    found = outcomes(lambda self: self.etcd_client(timeout=100).put("a", "1"), cut_off=7)
+    assert found == {(True, 0), (True, 7)}
+
+
+def test_a_write_can_take_effect_although_its_reply_is_cut_off():
+    def go(self):
+        (reply,) = self.concurrently(lambda: self.etcd_client().put("a", "1"), cut_off=30)
+        assert reply or not self.value("a")
+
+    trace = failure_of(go)
+    assert "is cut off for 5 s before the reply to etcd.put" in brief(trace, "Cause")
+    assert machine_of(go).replay_trace(trace).outcome == "same"
+
+
+def test_a_watch_gets_its_events_only_afterwards():
+    found = set()
+
+    def go(self):
+        def follow():
+            watch = self.etcd_client().watch("a", start_revision=1)
+            if watch:
+                first = watch.poll(timeout=2).events
+                found.add((bool(first), bool(first or watch.poll(timeout=99).events)))
+
+        self.etcd_client().put("a", "1")
+        self.concurrently(follow, pause=0, cut_off=30)
+
+    summary_of(go)
+    assert found == {(True, True), (False, True)}
+
+
+def test_it_covers_the_background_functions_of_one_client_only():
+    found = set()
+
+    def go(self):
+        failed = set()
+
+        def write(name):
+            if not self.etcd_client().put(name, "1"):
+                failed.add(name)
+
+        def client(name):
+            self.in_background(partial(write, name.upper()))
+            write(name)
+            time.sleep(6)
+
+        self.concurrently(partial(client, "a"), partial(write, "b"), pause=0, cut_off=30)
+        found.add(frozenset(failed))
+
+    summary_of(go)
+    assert {"a", "A"} in found
+    assert all(each == {"b"} or "b" not in each for each in found)
+
+
+def test_pauses_are_still_tried_and_no_call_times_out_without_it():
+    def go(self):
+        assert self.concurrently(lambda: self.value("a") or time.time(), cut_off=30)[0] < 100
+
+    assert interruptions(failure_of(go)) == ["pause"]
+    assert outcomes(lambda self: self.etcd_client().get("a"), cut_off=0) == {(True, 0)}
