@@ -324,6 +324,25 @@ def test_a_crash_is_combined_with_a_switch():
     } == {"switch", None}
 
 
+def test_a_late_write_is_combined_with_another_order():
+    def go(self):
+        etcd = self.etcd_client()
+        order = []
+
+        def write():
+            order.append("write")
+            return etcd.put("a", "1") or etcd.get("a").kvs
+
+        is_written, _ = self.concurrently(write, partial(order.append, "other"), pause=0)
+        assert order[0] == "write" or is_written or not self.value("a")
+
+    assert interruptions(failure_of(go, lost_replies=True)) == [
+        "turn",
+        "lost request",
+        "late write",
+    ]
+
+
 def test_a_pause_outlasts_a_lease_of_kubernetes():
     lease = {"apiVersion": "coordination.k8s.io/v1", "kind": "Lease", "metadata": {"name": "a"}}
 

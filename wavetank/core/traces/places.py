@@ -30,8 +30,8 @@ class Place:
 
     ``second`` is the time for which the call has waited, if the place is ``DURING`` it.
     ``BEFORE`` it, that is the length of a delay, the time for which a lost write may still arrive,
-    or the number of writes that a follower lacks. ``pause`` is the length of a client's pause, or
-    the time after which a call fails if its request or reply is lost.
+    or the number of writes that a follower lacks. ``pause`` is the length of a client's pause or
+    cut-off, or the time after which a call fails if its request or reply is lost.
     The call of a client has no arguments, as in ``etcd.put in client 2``.
     """
 

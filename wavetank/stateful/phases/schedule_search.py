@@ -15,7 +15,7 @@ second client with the same code does not crowd out the rest. Nothing is drawn f
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Hashable, Iterator, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Sequence
 from functools import partial
 from heapq import heappop, heappush
 from itertools import islice
@@ -274,7 +274,7 @@ class ScheduleSearch:
             for child in islice(self._with_fault(each), CHILDREN_WITH_FAULT)
         )
         try:
-            for schedule in interleave((fault_first, fault_last)):
+            for schedule in self._with_late_writes(interleave((fault_first, fault_last))):
                 if self._work > limit:
                     break
                 if self._play(schedule) is not None:
@@ -295,6 +295,16 @@ class ScheduleSearch:
         self._random.shuffle(found)
         kinds = group_by(found, lambda each: event_name(each.event)).values()
         yield from (parent.then(each, ()) for each in interleave(map(iter, kinds)))
+
+    def _with_late_writes(self, schedules: Iterable[Schedule]) -> Iterator[Schedule]:
+        """Yield the schedules. After one that loses a write, yield some in which that arrives."""
+        for parent in schedules:
+            yield parent
+            if any(e.event is Interruption.LOST_REQUEST and e.place.second for e in parent.plan):
+                log = self._play(parent, lists_places=True)
+                arrivals = log.place_list.late_writes() if log and log.place_list else []
+                self._random.shuffle(arrivals)
+                yield from (parent.then(each, ()) for each in arrivals[:CHILDREN_WITH_FAULT])
 
     def _interrupted(self, parent: Schedule) -> list[Schedule]:
         log = self._play(parent)
