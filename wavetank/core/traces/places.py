@@ -30,7 +30,7 @@ class Place:
 
     ``second`` is the time for which the call has waited, if the place is ``DURING`` it.
     ``BEFORE`` it, that is the length of a delay, the time for which a lost write may still arrive,
-    or the number of writes that a follower lacks. ``pause`` is the length of a client's pause or of
+    or the number of writes that a follower lacks. ``pause`` is the length of a pause, a cut-off or
     a lag, or the time after which a call fails if its request or reply is lost.
     The call of a client has no arguments, as in ``etcd.put in client 2``.
     """
@@ -63,11 +63,20 @@ class Interruption(Enum):
     """The other clients of ``concurrently`` go first. No time passes."""
     PAUSE = "pause"
     """A client does nothing, while the others go on and time passes."""
+    CUT_OFF = "cut off"
+    """A client goes on running, but nothing gets through between it and the servers."""
+    TURN = "turn"
+    """A task runs next, although another is first in the queue. That interrupts no client.
+
+    Its place has the task's name as ``call``, and the ``number`` of the scheduler's choice.
+    """
 
 
 DELAY_EVENTS = (Interruption.DELAY, Interruption.DELAYS)
 
-SCHEDULE_EVENTS = (Interruption.SWITCH, Interruption.PAUSE)
+ABSENCE_EVENTS = (Interruption.PAUSE, Interruption.CUT_OFF)
+
+SCHEDULE_EVENTS = (Interruption.SWITCH, *ABSENCE_EVENTS, Interruption.TURN)
 
 LOSS_EVENTS = (Interruption.LOST_REPLY, Interruption.LOST_REQUEST, Interruption.BROKEN_WATCH)
 
@@ -93,6 +102,8 @@ _SENTENCES = {
     Interruption.DELAYS: "the procedure takes {} s between its calls",
     Interruption.SWITCH: "{client} is overtaken",
     Interruption.PAUSE: "{client} pauses for {pause} s",
+    Interruption.CUT_OFF: "{client} is cut off for {pause} s",
+    Interruption.TURN: "{call} goes next",
 }
 
 
@@ -108,6 +119,12 @@ class Injection:
     place: Place
     event: Action | Interruption
 
+    def describe_moment(self) -> str:
+        """Return the words that relate it to its call, such as ``before``."""
+        if self.event is Interruption.CUT_OFF and self.place.when is When.AFTER:
+            return "before the reply to"
+        return self.place.when.value
+
     def describe_event(self, client: str = "a client") -> str:
         """Return a sentence such as ``host cp2 loses power``."""
         if isinstance(self.event, Action):
@@ -115,7 +132,9 @@ class Injection:
         pause = format_seconds(self.place.pause)
         second = self.place.second
         writes = "the last write" if second == 1 else f"the last {second} writes"
-        return _SENTENCES[self.event].format(second, client=client, pause=pause, writes=writes)
+        return _SENTENCES[self.event].format(
+            second, client=client, pause=pause, writes=writes, call=self.place.call
+        )
 
     def describe_length(self) -> str:
         """Return the end of a sentence about a timeout or a lag that has a length, or ""."""

@@ -60,7 +60,7 @@ from wavetank.model.etcd.ticks import needs_ticks
 from wavetank.model.etcd.validation import request_validation_error
 from wavetank.model.etcd.watch_stream import WatchCreate, WatchResponse, is_empty_watch_range
 from wavetank.model.semantic_types import MemberId
-from wavetank.stateful.clients.network import Request, breaks_watch
+from wavetank.stateful.clients.network import Request, breaks_watch, events_get_through
 from wavetank.stateful.clients.stale_reads import stale_reply
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.runtime.rule_calls import ClientCall, rule_call, rule_calls
@@ -427,7 +427,10 @@ class EtcdWatch:
         """
         _require_seconds("poll: timeout", timeout)
         client = self._client
-        self._wait_for_news(self._execution.time.after(timeout))
+        deadline = self._execution.time.after(timeout)
+        self._wait_for_news(deadline)
+        if not events_get_through(self._execution, deadline):
+            return WatchResponse(self._number, revision=self._revision)
         client._wait(lambda: False, self._execution.time.clock)  # for all that is on its way
         may_break = not self._resumes and self._is_open and not self._execution.checks.is_checking
         if may_break and breaks_watch(self._execution):
