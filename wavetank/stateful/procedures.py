@@ -66,6 +66,8 @@ def procedure(
     - ``restart_after``: it is also killed at each injection point, and run again from the start
       after this many seconds. Attributes of ``self`` survive the kill, and local variables do not.
     - ``lost_replies``: one call may also return a timeout, with or without having taken effect.
+      That takes time, and a write of ``kubectl``, ``api_client`` or ``etcd_client`` may take effect
+      up to 30 seconds later. Or a watch with ``resume=False`` may break.
     - ``within``: it fails if it takes more simulated seconds. With None, it fails if it only
       repeats its calls: one of them over 1,000 times, or over 50 times for more than an hour.
     - ``counts_delays``: the time between calls counts towards ``within``. Otherwise, a pass warns

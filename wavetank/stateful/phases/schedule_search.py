@@ -225,6 +225,7 @@ class ScheduleSearch:
             True: _Budget(REORDERED_BUDGET * budget, REORDERED_LEVEL_SHARES),
         }
         self._work = 0
+        self.may_lag = False
         self._random = Random(0)
         self._outcomes: set[int] = set()
         self._passed: defaultdict[int, list[Schedule]] = defaultdict(list)
@@ -368,6 +369,7 @@ class ScheduleSearch:
             for event in ABSENCE_EVENTS:
                 shortest = self._with_shortest(event, shortest, failure, log)
             raise _Failed(FailedSchedule(shortest, self.repeat(shortest) or failure))
+        self.may_lag |= log is not None and log.may_lag
         has_ended = log is not None and log.seconds is not None
         return log if log and has_ended and len(log.injected) == len(schedule.plan) else None
 
