@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from wavetank.core.errors import BadInput
 from wavetank.core.traces.objects_read import FAILED_WAIT, report_failed_call
-from wavetank.stateful.execution.concurrency.scheduler import BackgroundTask
+from wavetank.stateful.execution.concurrency.scheduler import BackgroundTask, ClientOptions
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.execution.recovery import converge
 from wavetank.stateful.pass_warnings import (
@@ -110,7 +110,10 @@ def wait_for_convergence(execution: Execution[Any], max_rounds: int) -> bool:
 
 
 def run_concurrently(
-    machine: ModelMachine[Any], functions: Sequence[Callable[[], T]], pause: float | None
+    machine: ModelMachine[Any],
+    functions: Sequence[Callable[[], T]],
+    pause: float | None,
+    cut_off: float,
 ) -> list[T]:
     """Run functions as the clients of the present procedure, and return their results."""
     __tracebackhide__ = True
@@ -122,9 +125,11 @@ def run_concurrently(
     for each in functions:
         _require_plain_function("concurrently", each)
     limit = None if pause is None else rounded_up(validate_seconds("concurrently: pause", pause))
+    longest_cut_off = rounded_up(validate_seconds("concurrently: cut_off", cut_off))
     if is_plain_test(machine):
         warn_if_test_passes(machine, "a plain test tries only one schedule of concurrently")
-    return cast("list[T]", rule_run.run_clients(functions, limit))
+    options = ClientOptions(limit, is_result_used(users_frame()), longest_cut_off)
+    return cast("list[T]", rule_run.run_clients(functions, options))
 
 
 def start_in_background(

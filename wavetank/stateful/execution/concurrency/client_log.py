@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Hashable
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from attrs import define, field
 
-from wavetank.core.traces.places import Place
+from wavetank.core.traces.places import Injection, Interruption, Place, When
 from wavetank.stateful.execution.call_records import CallRecord
 from wavetank.stateful.user_code.call_sites import SourceLine
 
@@ -23,29 +23,48 @@ class SwitchPoint(NamedTuple):
     """A ``place`` at which a task could have been interrupted, and the lines of its call.
 
     ``pause`` is the longest pause there: 0 if none is possible, and None for the default length.
-    ``is_start`` says that the client has made no call yet.
+    ``cut_off`` is the longest time for which its client could have been cut off there.
     """
 
     place: Place
     stack: tuple[SourceLine, ...]
-    may_switch: bool
-    pause: float | None
-    is_start: bool
+    may_switch: bool = False
+    pause: float | None = 0
+    cut_off: float = 0
+
+
+class Choice(NamedTuple):
+    """The ``number``-th time that several tasks could run next.
+
+    ``chosen`` is the name of the one that did, and ``others`` are those that are worth trying too.
+    """
+
+    number: int
+    chosen: str
+    others: tuple[str, ...]
+
+    def turn_of(self, task: str) -> Injection:
+        """Return the injection that lets the task with this name run next."""
+        return Injection(Place(task, self.number, When.BEFORE), Interruption.TURN)
 
 
 @define(eq=False)
-class Pause:
-    """The client with the number ``client`` does nothing from the time ``start`` to ``end``.
+class Absence:
+    """The client with the number ``client`` is paused or cut off from ``start`` to ``end``.
 
-    - ``calls``: the number of calls that the other clients have begun meanwhile.
+    - ``event``: which of the two it is.
+    - ``state``: the model's state at its start, which is the last that the client's informer sees.
+    - ``calls``: the number of calls that the clients have begun meanwhile.
     - ``leases``: the names of those that it has outlasted.
     - ``waits``: the waits of other clients that it has outlasted, by their lines.
     - ``is_cut_short``: it has ended early, because the others were polling fast.
     """
 
+    event: Interruption
     client: int
     start: float
     end: float
+    state: Any = field(repr=False)
     calls: int = 0
     leases: tuple[str, ...] = ()
     waits: dict[Hashable, CallRecord] = field(factory=dict)
@@ -58,7 +77,7 @@ class Pause:
         return self.end - self.start
 
     def note_activity(self, line: Hashable, now: float) -> None:
-        """Record that another client is at a switch point."""
+        """Record that a client is at a switch point."""
         self.calls += 1
         if len(self._moments[line]) < MOMENTS_PER_LINE:
             self._moments[line].add(now)
@@ -78,7 +97,7 @@ class Pause:
         self.is_cut_short = True
 
     def shorter_lengths(self) -> list[float]:
-        """Return the lengths at which another client has just done something new."""
+        """Return the lengths at which a client has just done something new."""
         moments = {each for found in self._moments.values() for each in found}
         return sorted(each - self.start for each in moments if self.start < each < self.end)
 
@@ -89,22 +108,54 @@ class ClientLog:
 
     - ``count``: their number.
     - ``points``: the switch points after the run's last injection.
-    - ``pauses``: those that have begun.
+    - ``choices``: the choices of a task after that injection.
+    - ``absences``: the pauses and the cut-off that have begun.
     - ``pause_limits``: the arguments ``pause`` of the calls.
     - ``stuck``: the last calls of the clients that would never have finished.
     """
 
     count: int = 0
     points: list[SwitchPoint] = field(factory=list)
-    pauses: list[Pause] = field(factory=list)
+    choices: list[Choice] = field(factory=list)
+    absences: list[Absence] = field(factory=list)
     pause_limits: set[float | None] = field(factory=set)
     stuck: list[CallRecord] = field(factory=list)
     _longest: float = 0
+    _choice_count: int = 0
 
     def add_client(self) -> int:
         """Return the number of a new client."""
         self.count += 1
         return self.count
+
+    def absences_by(self, event: Interruption) -> list[Absence]:
+        """Return the pauses or the cut-offs."""
+        return [each for each in self.absences if each.event is event]
+
+    @property
+    def pauses(self) -> list[Absence]:
+        """The first pause, and one that shares its time."""
+        return self.absences_by(Interruption.PAUSE)
+
+    @property
+    def cut_offs(self) -> list[Absence]:
+        """There is at most one."""
+        return self.absences_by(Interruption.CUT_OFF)
+
+    @property
+    def absent_seconds(self) -> float:
+        """The length of the pause, and that of the cut-off."""
+        return sum(each.length for each in (*self.pauses[:1], *self.cut_offs))
+
+    def count_choice(self) -> int:
+        """Return the number of a new choice of a task."""
+        self._choice_count += 1
+        return self._choice_count
+
+    def note_injection(self) -> None:
+        """Forget the earlier points and choices. They belong to a run with fewer injections."""
+        self.points.clear()
+        self.choices.clear()
 
     def note_duration(self, seconds: float) -> None:
         """Record the length of a lease, of a wait, or of a whole call of ``concurrently``."""
