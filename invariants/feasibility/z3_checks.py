@@ -70,11 +70,11 @@ def recording_questions(*, confirm: bool) -> Iterator[None]:
     outer = _TEST_CONFIRMS.get()
     if outer is None:
         _questions.clear()
-    token = _TEST_CONFIRMS.set(confirm or bool(outer))
+    _TEST_CONFIRMS.set(confirm or bool(outer))
     try:
         yield
     finally:
-        _TEST_CONFIRMS.reset(token)
+        _TEST_CONFIRMS.set(outer)  # an async test ends the block in another context
 
 
 def is_confirmation_wanted() -> bool:

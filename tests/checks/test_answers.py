@@ -205,3 +205,45 @@ def test_a_test_for_an_unknown_service_is_an_error(check):
 def test_a_test_cannot_be_written_without_questions(check):
     code, output, error = check(app(), "--write-test", "web", "--no-questions")
     assert (code, output) == (2, "") and "remove --no-questions" in error
+
+
+@pytest.mark.parametrize(("nodes", "holds_now"), [(("a", "a"), True), (("a", "b"), False)])
+def test_a_dump_without_nodes_shows_whether_the_pods_are_together_now(check, nodes, holds_now):
+    pods = [
+        {
+            "apiVersion": "v1",
+            "kind": "Pod",
+            "metadata": {
+                "name": f"web-{number}",
+                "labels": {"app": "web"},
+                "ownerReferences": [
+                    {
+                        "apiVersion": "apps/v1",
+                        "kind": "ReplicaSet",
+                        "name": "web-1",
+                        "uid": "1",
+                        "controller": True,
+                    }
+                ],
+            },
+            "spec": {"nodeName": f"worker-{name}", "containers": [container("web")]},
+            "status": {"phase": "Running"},
+        }
+        for number, name in enumerate(nodes)
+    ]
+    _, output, _ = check([*app(), *pods])
+    assert "if on one node" in output
+    assert ("if on one node (as now)" in output) == holds_now
+    assert ("when node worker-a loses power" in output) == holds_now
+
+
+def test_a_plain_file_beside_a_kustomization_may_not_be_applied_with_it(
+    check, tmp_path, capsys, kustomize
+):
+    for folder, name in (("app", "web"), ("other", "web-prod")):
+        (tmp_path / folder).mkdir()
+        named = workload() | {"metadata": {"name": name, "namespace": "shop"}}
+        (tmp_path / folder / "web.yaml").write_text(as_text([named]))
+    (tmp_path / "app" / "kustomization.yaml").write_text("resources: [web.yaml]")
+    main(["check", ".", "--quick", "--no-questions"])
+    assert "note: app/web.yaml:1: assuming that the plain file is" in capsys.readouterr().out

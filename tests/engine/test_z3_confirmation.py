@@ -11,6 +11,7 @@ from wavetank import Question, Z3Disagreement, place
 from wavetank.invariants.feasibility import Feasible, Infeasible, decide_feasibility, node_loss
 from wavetank.invariants.feasibility.deadline import WorkLimit, no_deadline
 from wavetank.invariants.feasibility.deciders import chain, exact
+from wavetank.invariants.feasibility.deciders.encoding import Z3Solver
 from wavetank.invariants.feasibility.deciders.instance import Refutation
 from wavetank.invariants.feasibility.z3_checks import check_with_z3
 
@@ -146,3 +147,9 @@ def test_random_answers_are_confirmed_and_their_opposites_are_not():
         with pytest.raises(Z3Disagreement):
             check_with_z3(evolve(opposite, problem=problem), no_deadline)
     assert kinds == {Feasible, Infeasible}
+
+
+def test_solvers_share_no_context_so_that_threads_can_use_them():
+    first, second = (Z3Solver({(0, 0): 1}, "Int") for _ in range(2))
+    assert first.solver.ctx is not second.solver.ctx
+    assert first.holds(no_deadline, first.declare("switch", "Bool"))

@@ -46,6 +46,7 @@ REFUSED = [
     "a: !!int x",
     "a: {<<: 1}",
     "a: b: c",
+    'a: é\nb: "x\\/z"',
 ]
 
 
@@ -62,6 +63,9 @@ FILES = {
     "anchor of another document": f"{document('a: &a 1')}---\n{document('a: *a')}".encode(),
     "text after a separator": f"{HEAD}--- {JSON_HEAD}1}}\n".encode(),
     "json": (JSON_HEAD + '{"a": "\\ud83d\\ude80\\/", "b": 1e3, "c": 1, "c": 2.0}}').encode() * 2,
+    "backslash before a slash": document('a: "x\\\\/z"\nb: x\\/z').encode(),
+    "directive": f"%YAML 1.1\n---\n{HEAD}".encode(),
+    "directive without a separator": document("a: |\n  %YAML 1.1").encode(),
     "json and yaml": f"{JSON_HEAD}1}}\n---\n{HEAD}".encode(),
     **{spec: document(spec).encode() for spec in REFUSED},
 }

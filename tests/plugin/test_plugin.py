@@ -463,3 +463,12 @@ def test_a_replay_says_when_it_takes_other_steps_than_the_trace(tmp_path, waveta
     assert "the trace has" not in wavetank(*command).stdout
     test.write_text(source.replace("self.kubectl.", 'self.kubectl.scale("web", 4); self.kubectl.'))
     assert "the trace has 1 step; run again on Shop, it took 2" in wavetank(*command).stdout
+
+
+@pytest.mark.slow
+def test_a_soak_draws_new_runs_on_a_ci_system(session: pytest.Pytester) -> None:
+    session.makeconftest("from hypothesis import settings\nsettings.load_profile('ci')")
+    session.makepyfile(
+        "from hypothesis import settings\ndef test_new(): assert not settings.default.derandomize"
+    )
+    _run_pytest(session, "--hypothesis-profile", "soak").assert_outcomes(passed=1)

@@ -1,9 +1,11 @@
 """The ``tank_simulation`` fixture in a user's project."""
 
+import asyncio
 import json
 
 import pytest
 
+from tests.checks.small_inputs import as_text, claim, claim_volumes, workload
 from tests.docs.output import assert_documented
 from tests.stateful.test_assumptions import web
 from tests.support.apart import run_pytest_in_fork
@@ -142,3 +144,17 @@ def test_passes_with_the_same_assumptions_share_a_line(tmp_path):
 def test_a_machine_in_place_of_the_manifests_names_the_keyword(tank_simulation):
     with pytest.raises(BadInput, match="pass machine=KubeMachine"):
         tank_simulation(KubeMachine)
+
+
+def test_a_cluster_can_start_in_a_coroutine(tank_simulation):
+    async def scale():
+        return tank_simulation().kubectl.scale("web", 2)
+
+    assert asyncio.run(scale())
+
+
+@pytest.mark.filterwarnings("error::wavetank.stateful.WeakPassWarning")
+def test_the_default_storage_class_is_not_taken_for_a_typo(tank_simulation, tmp_path):
+    (tmp_path / "app.yaml").write_text(as_text([workload(pod=claim_volumes()), claim()]))
+    cluster = tank_simulation(tmp_path / "app.yaml")
+    assert cluster.kubectl.patch("pvc/data", {"metadata": {"labels": {"backup": "daily"}}})

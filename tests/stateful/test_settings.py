@@ -71,3 +71,18 @@ def test_a_chosen_deadline_applies_although_it_equals_the_default(monkeypatch):
 
     as_attribute(Idle, {"deadline": 200})
     assert started[0][1].deadline == timedelta(milliseconds=200)
+
+
+def test_a_profile_named_default_sets_the_number_of_runs():
+    stock, active = settings.get_profile("default"), settings.default
+    settings.register_profile("default", stock, max_examples=500)
+    try:
+        with local_settings(settings.get_profile("default")):
+
+            class Idle(RaftMachine):
+                pass
+
+            assert Idle.TestCase.settings.max_examples == 500
+    finally:
+        settings.register_profile("default", stock)
+    assert settings.default == active

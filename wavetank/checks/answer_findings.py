@@ -20,7 +20,7 @@ from wavetank.invariants.operations.rollouts_and_drains import (
     service_keeps_ready_pod_during_operations,
 )
 from wavetank.manifests import Manifests
-from wavetank.manifests.inventory.selections import selected_pods, selections_of
+from wavetank.manifests.inventory.selections import selections_of, shared_node_in_dump
 from wavetank.manifests.inventory.service_roles import ServiceRole, service_role
 from wavetank.manifests.inventory.workloads import Workload, kind_and_key_of, selected_workloads
 from wavetank.report.explanation.causes import CauseKind
@@ -57,7 +57,7 @@ def findings_of_answers(
             yield finding
     cascading = frozenset(warned)
     services = {kind_and_key_of(each): each for each in manifests.of_kind("Service")}
-    groups: dict[tuple[Question, str, bool], list[Answer]] = {}
+    groups: dict[tuple[Question, str, str, bool], list[Answer]] = {}
     for question, operation in OPERATIONS.items():
         kind = FINDING_TEMPLATES[operation, service_keeps_ready_pod_during_operations.__name__].type
         reported = {each.about for each in known if each.is_a(kind, DRAIN_OUTAGE)} | cascading
@@ -66,13 +66,14 @@ def findings_of_answers(
             workloads = selected_workloads(manifests, service)
             role = service_role(manifests, service)
             if found and found.is_total and _has_several_pods(workloads, role):
+                node = shared_node_in_dump(manifests, each.service)
                 is_warning = each.service not in warned and (
                     _is_likely(each, found, workloads, role)
-                    or _shares_node_in_dump(each, manifests, workloads)
+                    or bool(node and question is Question.NODE_LOSS)
                 )
                 if is_warning:
                     warned.add(each.service)
-                groups.setdefault((question, found.service, is_warning), []).append(each)
+                groups.setdefault((question, found.service, node, is_warning), []).append(each)
     for (*_, is_warning), group in groups.items():
         found, severity = group[0].counterexample, Severity.WARNING if is_warning else Severity.NOTE
         assert found is not None
@@ -103,32 +104,25 @@ def _is_likely(
     return role is ServiceRole.EXPOSED and not prefers_spread
 
 
-def _shares_node_in_dump(
-    answer: Answer, manifests: Manifests, workloads: Sequence[Workload]
-) -> bool:
-    """Return whether the input has the Service's running pods, and all are on one node."""
-    nodes = [
-        pod.spec.node_name
-        for each in workloads
-        for pod in selected_pods(manifests, each.namespace, each.selector)
-    ]
-    return answer.question is Question.NODE_LOSS and len(nodes) > len(set(nodes) - {""}) == 1
-
-
 def _finding_for(
     group: Sequence[Answer], found: Counterexample, manifests: Manifests
 ) -> ManifestFinding:
     answer = group[0]
     operation = OPERATIONS[answer.question]
     template = FINDING_TEMPLATES[operation, service_keeps_ready_pod_during_operations.__name__]
+    node = shared_node_in_dump(manifests, answer.service)
     events = " and ".join(each.sentence() for each in found.disturbances)
+    if node and answer.question is Question.NODE_LOSS:
+        events = f"node {node} loses power"  # the run's own nodes may be generated
     story = [
         f"{answer.service} has no ready endpoints when {events}: it {answer.describe_outage()}"
     ]
     if found.is_at_minimum:
         story.append("this happens once its autoscaler has scaled down to minReplicas")
     workloads = selections_of(manifests)[answer.service]
-    if found.service == answer.service:
+    if node:
+        story.append(f"all its pods are on node {node} now")
+    elif found.service == answer.service:
         causes = (each for each in found.explanation.causes if each.kind in _STRUCTURAL_CAUSES)
         story += dict.fromkeys(map(str, causes))
         story += found.placement.explain(found.start).splitlines()[1:] if found.placement else ()

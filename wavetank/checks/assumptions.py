@@ -16,6 +16,7 @@ class Assumption(Enum):
     UNREAD = "invalid or unread input changes nothing"
     NAMESPACE = "objects without a namespace are applied to default"
     TOGETHER = "their files are applied together"
+    BESIDE_RELEASE = "the plain file is applied together with the chart or kustomization"
     APPLIED = "this sample, test data or retired file is applied"
     DEFAULT_VALUES = "Helmfile installs the chart with these values"
     SCALED_DOWN = "the workload is scaled down while this Service remains"

@@ -58,6 +58,7 @@ from wavetank.search.reduction.object_dependencies import IMPLICIT_DEPENDENCY_KI
 _DEFAULT_GRANTED_ASSUMPTIONS = {*Assumption} - {
     Assumption.UNREAD,
     Assumption.NAMESPACE,
+    Assumption.BESIDE_RELEASE,
     Assumption.LEASE_LOCK,
     Assumption.SCALED_DOWN,
 }
@@ -226,6 +227,8 @@ def _input_assumptions(finding: ManifestFinding, manifests: Manifests) -> Iterat
         yield Assumption.UNREAD
     if _may_be_deployed_separately(finding, manifests):
         yield Assumption.TOGETHER
+    if type_id in _OVERLAP_FINDING_IDS and _is_between_release_and_plain_file(finding, manifests):
+        yield Assumption.BESIDE_RELEASE
     remedies = (
         *RESOLVING_KINDS_BY_FINDING.get(type_id, ()),
         *_RESOLVING_FIELD_BY_FINDING.get(type_id, ()),
@@ -269,6 +272,13 @@ def _has_unread_object_of_kind(manifests: Manifests, kind: str, finding: Manifes
         }
         others = [each for each in others if name_parts & {*split_kind_and_key(each)[2].split("-")}]
     return bool(others) and not release_index_of(manifests).is_floating(object_name)
+
+
+def _is_between_release_and_plain_file(finding: ManifestFinding, manifests: Manifests) -> bool:
+    """Return whether it involves a rendered chart or kustomization, and a file of neither."""
+    releases = release_index_of(manifests)
+    objects = (finding.about, *finding.mentions, *getattr(finding.experiment, "objects", ()))
+    return {releases.is_undeployed(e) for e in objects if releases.place_of(e)} == {True, False}
 
 
 def _may_be_deployed_separately(finding: ManifestFinding, manifests: Manifests) -> bool:

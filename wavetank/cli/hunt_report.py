@@ -143,6 +143,8 @@ def format_no_findings(result: HuntResult) -> list[str]:
     number = format_count(len(invariants), "invariant")
     if result.interrupted:
         first = f"Interrupted: none of {number} was violated until then."
+    elif result.stopped_because:
+        first = f"Undecided: {result.stopped_because}."
     elif not result.episodes:
         first = "No run was completed within the time limit; try a larger --timeout."
     elif result.why_untested:
@@ -189,6 +191,7 @@ def _to_json(
         "never_changed": list(result.unchanged),
         "interrupted": result.interrupted,
         **({"untested": result.why_untested} if result.why_untested else {}),
+        **({"undecided": result.stopped_because} if result.stopped_because else {}),
         "left_out": list(result.left_out),
         **(
             {"refinement": summarize_refinement_coverage(result.refinement)}

@@ -12,9 +12,14 @@ T = TypeVar("T")
 
 @contextmanager
 def setting(variable: ContextVar[T], value: T) -> Iterator[None]:
-    """Set the variable within the block, and restore its previous value afterwards."""
-    token = variable.set(value)
+    """Set a variable that has a default within the block, and restore its value afterwards.
+
+    The block may end in another context, as when an async test uses a fixture. ``reset`` would
+    raise there.
+    """
+    previous = variable.get()
+    variable.set(value)
     try:
         yield
     finally:
-        variable.reset(token)
+        variable.set(previous)

@@ -11,6 +11,10 @@ class BadInput(Exception):
     """Invalid user input. The message names the file, line or field, and says what is expected."""
 
 
+class PoolLostError(Exception):
+    """A pool of workers can run no further task. The message says why."""
+
+
 class WeakPassWarning(UserWarning):
     """A test has passed, but a part of it had no effect or was not checked. The text says which."""
 

@@ -32,10 +32,14 @@ class Likelihood(IntEnum):
 
 
 class Condition(NamedTuple):
-    """The ``placement`` that an outage needs or "", and whether it needs the fewest replicas."""
+    """The ``placement`` that an outage needs or "", and whether it needs the fewest replicas.
+
+    ``holds_now``: the pods of a dump have that placement.
+    """
 
     placement: str = ""
     is_at_minimum: bool = False
+    holds_now: bool = False
 
     @property
     def likelihood(self) -> Likelihood:
@@ -45,7 +49,8 @@ class Condition(NamedTuple):
 
     def __str__(self) -> str:
         """Return a phrase such as ``on one node``, or "" if the outage is certain."""
-        return f"{self.placement} {AT_MINIMUM if self.is_at_minimum else ''}".strip()
+        placement = f"{self.placement} (as now)" if self.holds_now else self.placement
+        return f"{placement} {AT_MINIMUM if self.is_at_minimum else ''}".strip()
 
 
 def are_together(plane: ControlPlane, backends: Sequence[Workload], is_zonal: bool) -> bool:

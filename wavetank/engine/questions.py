@@ -36,7 +36,7 @@ from wavetank.manifests.inventory.configuration import build_kube_config
 from wavetank.manifests.inventory.default_cluster import as_default_cluster
 from wavetank.manifests.inventory.initial_objects import without_finished_and_hooks
 from wavetank.manifests.inventory.machine_cluster import with_in_cluster_webhooks
-from wavetank.manifests.inventory.selections import selections_of
+from wavetank.manifests.inventory.selections import selections_of, shared_node_in_dump
 from wavetank.manifests.inventory.service_roles import service_role, unused_ports
 from wavetank.manifests.inventory.workloads import (
     Workload,
@@ -270,11 +270,13 @@ class ServiceSurvey:
             self._found[name][question] = evolve(corrected, undecided=why, untried=untried)
 
     def _with_corrected_conditions(self, answer: Answer) -> Answer:
-        """Apply what the timelines do not show: a shared volume, or an autoscaler's other pods."""
+        """Apply what the timelines lack: a shared volume, a dump, or an autoscaler's other pods."""
         if answer.question not in NODE_QUESTIONS:
             return answer
         if self._clusters.shares_single_node_volume(answer.service):
             return answer.with_conditions(_always_together)
+        if shared_node_in_dump(self._manifests, answer.service):
+            return answer.with_conditions(_together_now)
         # If the Service has recovered on another node, a second pod could have been there.
         if self._clusters.is_one_autoscaled_pod(answer.service) and answer.down_seconds != inf:
             return answer.with_conditions(_at_minimum)
@@ -297,6 +299,10 @@ def _for_zone(condition: Condition) -> Condition:
 def _always_together(condition: Condition) -> Condition:
     is_together = condition.placement in (ON_ONE_NODE, IN_ONE_ZONE)
     return condition._replace(placement="") if is_together else condition
+
+
+def _together_now(condition: Condition) -> Condition:
+    return condition._replace(holds_now=condition.placement in (ON_ONE_NODE, IN_ONE_ZONE))
 
 
 def _at_minimum(condition: Condition) -> Condition:

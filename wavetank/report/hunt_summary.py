@@ -150,7 +150,7 @@ def hunt_exit_code(result: HuntResult) -> int:
         return 1
     if result.interrupted:
         return 130
-    is_untested = not result.episodes or result.why_untested
+    is_untested = not result.episodes or result.why_untested or result.stopped_because
     return 3 if result.traces or result.is_missed or result.left_out or is_untested else 0
 
 

@@ -6,6 +6,7 @@ from functools import wraps
 from typing import TYPE_CHECKING, Any
 
 from hypothesis import HealthCheck, settings
+from hypothesis._settings import default as stock_settings
 from hypothesis.stateful import RuleBasedStateMachine
 
 from wavetank.stateful.hypothesis_api.machine_settings import for_machine
@@ -38,11 +39,10 @@ def new_test_case(machine: MachineClass, stock_case: Any) -> type:
 
 def _default_settings(machine: MachineClass) -> settings:
     """Return the defaults for the machine's model, except where the active profile differs."""
-    stock = settings.get_profile("default")
     ours = without_shrinking(settings(deadline=None, suppress_health_check=list(HealthCheck)))
-    if ours.max_examples == stock.max_examples:
+    if ours.max_examples == stock_settings.max_examples:
         ours = settings(ours, max_examples=read_option(machine, "default_examples"))
-    if ours.stateful_step_count == stock.stateful_step_count:
+    if ours.stateful_step_count == stock_settings.stateful_step_count:
         ours = settings(ours, stateful_step_count=read_option(machine, "default_rules"))
     return ours
 

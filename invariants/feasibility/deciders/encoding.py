@@ -71,7 +71,7 @@ class Z3Solver:
         import z3
 
         self.z3: Any = z3
-        self.solver = z3.SimpleSolver()
+        self.solver = z3.SimpleSolver(ctx=z3.Context())  # threads must not share a context
         self.sort = sort
         self.text: list[str] = []
         for pair, bound in most.items():
@@ -95,16 +95,17 @@ class Z3Solver:
         self.solver.from_string("\n".join(self.text))
         self.text = []
         check_deadline(left)
+        assumptions = [self.z3.Bool(each, self.solver.ctx) for each in switches]
         if isinstance(left, WorkLimit):
             self.solver.set("rlimit", int(min(max(left() * Z3_UNITS_PER_SECOND, 1), 2**31)))
             before = self._units_used()
-            answer = self.solver.check(*map(self.z3.Bool, switches))
+            answer = self.solver.check(*assumptions)
             # The modulo allows for z3's 32-bit counter wrapping around.
             left.charge((self._units_used() - before) % 2**32 / Z3_UNITS_PER_SECOND)
         else:
             # In milliseconds, with a margin of 5%.
             self.solver.set("timeout", int(min(max(left() * 950, 1), 2**31)))
-            answer = self.solver.check(*map(self.z3.Bool, switches))
+            answer = self.solver.check(*assumptions)
         if answer == self.z3.unknown:
             if "keyboard" in self.solver.reason_unknown():
                 raise KeyboardInterrupt

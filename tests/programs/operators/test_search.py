@@ -23,7 +23,11 @@ from wavetank.programs.operators.script import read_script
 from wavetank.programs.operators.spec_edits import spec_edits
 from wavetank.programs.operators.user_operations import GeneratedUser
 from wavetank.programs.serve.cluster import load_cluster_config
-from wavetank.programs.serve.fault_schedule import WRITE_CATEGORY, enumerate_single_faults
+from wavetank.programs.serve.fault_schedule import (
+    CONTROLLER_CATEGORY,
+    WRITE_CATEGORY,
+    enumerate_single_faults,
+)
 from wavetank.programs.serve.session import Session
 from wavetank.search.hunts.budget import Budget
 
@@ -193,3 +197,8 @@ def test_feature_gates_reach_the_cluster_of_the_hunt(monkeypatch):
     with redirect_stderr(StringIO()) as error:
         assert main([*operator, "--feature-gates", gates, "--no-save"]) == 2
     assert f"loaded with {gates}" in error.getvalue()
+
+
+def test_a_restart_of_the_api_server_is_a_single_fault():
+    faults = enumerate_single_faults({(CONTROLLER_CATEGORY, ""): 2})
+    assert sorted(each.number for each in faults if each.what == "server") == [1, 2]

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from wavetank.cli.hunt_report import report_hunt
-from wavetank.search.hunts import parallel
+from wavetank.search.hunts import dask_pool, parallel
 from wavetank.search.hunts.dask_pool import DaskPool
 from wavetank.search.hunts.hunt import HuntProgress
 from wavetank.search.hunts.parallel import (
@@ -130,3 +130,24 @@ def test_a_dask_worker_that_is_killed_loses_nothing(monkeypatch: pytest.MonkeyPa
     assert not doomed
     assert result.steps == sum(part.steps for part in alone)
     assert result.causes[0].times == sum(part.counts[0][1] for part in alone)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("stops", "reason"), [(False, "has no worker"), (True, "has stopped")])
+def test_a_hunt_that_dask_cannot_run_is_undecided(monkeypatch, capsys, stops, reason) -> None:
+    distributed = pytest.importorskip("distributed")
+    monkeypatch.setattr(dask_pool, "MAX_SECONDS_WITHOUT_WORKERS", 60 if stops else 0)
+    with distributed.LocalCluster(
+        n_workers=0, dashboard_address=None, scheduler_kwargs={"dashboard_address": "127.0.0.1:0"}
+    ) as cluster:
+        pool = DaskPool(cluster.scheduler_address)
+
+        def stop_scheduler(now: HuntProgress) -> None:
+            if stops:
+                cluster.close()
+
+        result = run_parallel_hunt(
+            pool, ParallelHunt(HuntRequest.of(**WORDS), WORDS), stop_scheduler
+        )
+    assert report_hunt(result, None, as_json=False) == 3
+    assert reason in capsys.readouterr().out

@@ -29,6 +29,16 @@ def selected_pods(
     ]
 
 
+def shared_node_in_dump(manifests: Manifests, service: str) -> str:
+    """Return the node of a Service's Pod objects, if it has several and all are on one, or ""."""
+    nodes = [
+        pod.spec.node_name
+        for each in selections_of(manifests)[service]
+        for pod in selected_pods(manifests, each.namespace, each.selector)
+    ]
+    return nodes[0] if len(nodes) > len(set(nodes)) == 1 else ""
+
+
 def services_of(manifests: Manifests, workload: Workload) -> tuple[Service, ...]:
     """Return the Services that select the workload's pods."""
     return tuple(_index_services(manifests).get(workload.title, ()))

@@ -189,6 +189,7 @@ SINGLE_FAULT_ORDER = (
     (WATCH_CATEGORY, "dropped"),
     (READ_CATEGORY, "unavailable"),
     (CONTROLLER_CATEGORY, "late"),
+    (CONTROLLER_CATEGORY, "server"),
 )
 """Fault types that are tried one at a time, most revealing first within each category.
 

@@ -105,6 +105,9 @@ def worst_placements(
     if moves is not None:
         _add_histories(trials, found, moves)
         _add_crowded(trials, found, moves)
+        found.gaps += (
+            f"a controller creates {e}, so its pods were not moved" for e in moves.created
+        )
     if cluster.faults.get(RECLAIM_SPOT_NODES):
         add_on_spot_nodes(trials, found)
     if cluster.faults.get(EXHAUST_MEMORY):

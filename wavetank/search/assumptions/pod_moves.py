@@ -17,6 +17,7 @@ from wavetank.core.variants.restrictions import cluster_config, with_cluster_con
 from wavetank.invariants.feasibility import ZONE_LABEL, PodGroup, StorageIndex, build_problem
 from wavetank.invariants.feasibility.placement_checker import PlacementChecker
 from wavetank.invariants.feasibility.problem import affinity_of, hard_spread_constraints
+from wavetank.manifests.inventory.workloads import kind_and_key_of
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, is_active
@@ -40,6 +41,7 @@ class PodMoves:
     """The moves in one converged cluster. Each returns new places, or None if it does not end.
 
     - ``usual``: the scheduler's own places for the ``workloads`` whose pods can move.
+    - ``created``: the workloads that a controller has created. No run can start with their pods.
     - ``spread``: those of them with a hard topology spread constraint.
     - ``work``: the number of pods that have been placed or checked so far.
     """
@@ -47,12 +49,15 @@ class PodMoves:
     def __init__(self, plane: ControlPlane) -> None:
         self._plane, self.work = plane, 0
         self.zones = {key_of(e): e.metadata.labels.get(ZONE_LABEL) for e in plane.objects(Node)}
-        self.workloads = {
+        movable = {
             name: each
             for name, each in pods_by_workload(plane).items()
             if each.owner and each.owner.kind not in ("Job", "CronJob") and not is_pinned(each)
             if all(pod.spec.node_name for pod in each.pods)
         }
+        given = set(map(kind_and_key_of, plane.config.objects))
+        self.workloads = {n: e for n, e in movable.items() if kind_and_key_of(e.owner) in given}
+        self.created = [name for name in movable if name not in self.workloads]
         stored = [each for kind in STORAGE_KINDS for each in plane.objects(kind)]
         self._storage = StorageIndex(stored) if plane.objects("PersistentVolume") else None
         self._groups = {

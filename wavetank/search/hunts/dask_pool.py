@@ -11,7 +11,8 @@ import subprocess
 import sys
 import time
 from collections.abc import Iterator
-from contextlib import suppress
+from concurrent.futures import CancelledError
+from contextlib import contextmanager, suppress
 from importlib import import_module
 from multiprocessing import Pipe
 from pathlib import Path
@@ -19,13 +20,16 @@ from typing import Any
 
 from attrs import astuple
 
-from wavetank.core.errors import BadInput, errors_at, truncate_name
+from wavetank.core.errors import BadInput, PoolLostError, errors_at, truncate_name
 from wavetank.search.hunts import process_pool
 from wavetank.search.hunts.parallel import SHUTDOWN_GRACE_SECONDS, PoolResult, PoolTask, TaskFinding
 from wavetank.version import __version__
 
 CONNECT_TIMEOUT_SECONDS = 10
 """Timeout for connecting to the Dask scheduler, in seconds."""
+
+MAX_SECONDS_WITHOUT_WORKERS = 15
+"""How long a hunt waits for a first worker, or for the replacement of the last one."""
 
 
 def _run_task_on_worker(task: PoolTask, folder: str, version: str, topic: str) -> PoolResult | None:
@@ -77,6 +81,18 @@ class DaskPool:
         self._topic = f"wavetank {self._client.id}"
         self._reported: set[TaskFinding] = set()
         self._until: float | None = None
+        self._address = truncate_name(address)
+        self._last_seen_worker = time.monotonic()
+
+    @contextmanager
+    def _connected(self) -> Iterator[None]:
+        """Raise ``PoolLostError`` in place of what Dask raises without its scheduler."""
+        try:
+            yield
+        except Exception as error:
+            if self._client.status == "running" and not isinstance(error, OSError | CancelledError):
+                raise
+            raise PoolLostError(f"the Dask scheduler at {self._address} has stopped") from error
 
     @property
     def threads(self) -> int:
@@ -86,18 +102,27 @@ class DaskPool:
     def give(self, task: PoolTask) -> None:
         """Submit a task. Tasks with lower numbers have priority."""
         arguments = (task, str(Path.cwd()), __version__, self._topic)
-        future = self._client.submit(
-            _run_task_on_worker,
-            *arguments,
-            pure=False,
-            priority=-task.number,
-            retries=process_pool.MAX_TASK_ATTEMPTS - 1,
-        )
+        with self._connected():
+            future = self._client.submit(
+                _run_task_on_worker,
+                *arguments,
+                pure=False,
+                priority=-task.number,
+                retries=process_pool.MAX_TASK_ATTEMPTS - 1,
+            )
         self._futures.append(future)
         self._until = task.until
 
     def wait(self, seconds: float) -> PoolResult | TaskFinding | None:
         """Return the next result or finding, or None if none arrives within ``seconds``."""
+        with self._connected():
+            if (news := self._next_news(seconds)) or self.threads:
+                self._last_seen_worker = time.monotonic()
+        if time.monotonic() - self._last_seen_worker > MAX_SECONDS_WITHOUT_WORKERS:
+            raise PoolLostError(f"the Dask scheduler at {self._address} has no worker; start one")
+        return news
+
+    def _next_news(self, seconds: float) -> PoolResult | TaskFinding | None:
         if found := next(self._found(), None):
             return found
         with suppress(TimeoutError):
@@ -119,11 +144,12 @@ class DaskPool:
         """Yield the results and findings so far. Tasks cannot be interrupted, but have a
         deadline.
         """
-        if self._until is not None and time.time() >= self._until:
-            with suppress(TimeoutError):
-                self._dask.wait(self._futures, timeout=SHUTDOWN_GRACE_SECONDS)
-        yield from filter(None, (f.result() for f in self._futures if f.status == "finished"))
-        yield from self._found()
+        with suppress(PoolLostError), self._connected():
+            if self._until is not None and time.time() >= self._until:
+                with suppress(TimeoutError):
+                    self._dask.wait(self._futures, timeout=SHUTDOWN_GRACE_SECONDS)
+            yield from filter(None, (f.result() for f in self._futures if f.status == "finished"))
+            yield from self._found()
 
     def close(self) -> None:
         """Release this hunt's tasks and disconnect. The cluster keeps running."""

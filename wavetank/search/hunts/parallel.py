@@ -20,6 +20,7 @@ from typing import TYPE_CHECKING, Any, Protocol
 
 from attrs import evolve, field, frozen
 
+from wavetank.core.errors import PoolLostError
 from wavetank.core.extensions import load_extensions
 from wavetank.core.traces.shrinking import is_cut_short
 from wavetank.core.traces.trace_file import encode_trace, load_trace
@@ -141,7 +142,10 @@ class PoolTask(Protocol):
 
 
 class TaskPool(Protocol):
-    """An executor of tasks: local processes, or the workers of a cluster."""
+    """An executor of tasks: local processes, or the workers of a cluster.
+
+    ``give`` and ``wait`` may raise :class:`PoolLostError`.
+    """
 
     def give(self, task: PoolTask) -> None:
         """Submit a task."""
@@ -305,7 +309,9 @@ def run_parallel_hunt(
                     merged.merge(task.number)
         except KeyboardInterrupt:
             merged.interrupted = True
-        if merged.interrupted or merged.is_late:
+        except PoolLostError as error:
+            merged.stopped_because = str(error)
+        if merged.interrupted or merged.stopped_because or merged.is_late:
             for news in () if crew is None else crew.stop():
                 merged.take(news)
             for number in sorted(merged.waiting):
@@ -334,6 +340,7 @@ class _ResultMerger:
         self.parts: list[HuntResult] = []
         self.found_after: tuple[int, float] | None = None
         self.interrupted = False
+        self.stopped_because = ""
 
     @property
     def seconds(self) -> float:
@@ -432,6 +439,7 @@ class _ResultMerger:
             kinds=dict(kinds),
             found_after=self.found_after,
             interrupted=self.interrupted,
+            stopped_because=self.stopped_because,
             long=tuple(
                 dict.fromkeys(e.trace.invariant for e in self.groups if is_cut_short(e.trace))
             ),

@@ -11,7 +11,7 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.core.errors import BadInput
+from wavetank.core.errors import BadInput, PoolLostError
 from wavetank.invariants.plurals import format_count
 from wavetank.search.hunts.dask_pool import DaskPool
 from wavetank.search.timelines.visits import Visit
@@ -79,7 +79,8 @@ class DaskWorkers:
         for batch, pickled in batches:
             self._count += 1
             self._batches[self._count] = batch
-            self._pool.give(_Batch(self._count, self._play, pickled))
+            with suppress(PoolLostError):  # ``receive`` then returns the visits unplayed
+                self._pool.give(_Batch(self._count, self._play, pickled))
         return given
 
     def receive(self, seconds: float) -> list[tuple[Visit, PassReport | None]]:

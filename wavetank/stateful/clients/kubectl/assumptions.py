@@ -12,6 +12,7 @@ from wavetank.manifests.inventory.assumed_storage import (
     ephemeral_claims,
 )
 from wavetank.manifests.inventory.placeholders import (
+    DEFAULT_STORAGE_CLASS,
     is_placeholder,
     namespaces_and_accounts_of,
     template_class_names,
@@ -93,7 +94,8 @@ def _given_storage(plane: ControlPlane) -> list[Any]:
 
 def _assumed_classes(plane: ControlPlane, written: Sequence[Any]) -> Iterator[tuple[str, str]]:
     """Yield the kind and name of each assumed StorageClass that no initial object names."""
-    for name in _class_names(list(_without_static_storage(plane, written))):
+    names = _class_names(list(_without_static_storage(plane, written)))
+    for name in names - {key_of(DEFAULT_STORAGE_CLASS)}:  # admission has set that name
         is_assumed = is_placeholder(plane.stored_object("StorageClass", name))
         if is_assumed and name not in _class_names(plane.config.objects):
             yield "StorageClass", name
