@@ -40,7 +40,7 @@ class Network(Generic[A, M]):
         return f"<Network with {sum(map(len, self.queues.values()))} messages, cut={self.cut}>"
 
     def send(self, source: A, target: A, message: M) -> Network[A, M]:
-        """Append the message to the link's queue, or drop it if the link is full."""
+        """Append the message to the link's queue, or return this same network if that is full."""
         queue = self.queues.get((source, target), ())
         if len(queue) >= self.capacity:
             return self

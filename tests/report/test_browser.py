@@ -5,24 +5,15 @@ from attrs import evolve
 
 from tests.checks import small_inputs as small
 from tests.report.browser import layout_problems, serious_axe_findings
-from tests.support.shipped_traces import shipped_traces
+from tests.report.viewer import selected_step, shipped_trace
 from wavetank.cli import main
 from wavetank.core.traces.outage_section import OutagePart, format_outage
 from wavetank.core.traces.trace import OUTAGE_TITLE, MachineRecord, RuleCall, with_section
-from wavetank.core.traces.trace_file import read_trace
 from wavetank.report.run_report import ReportedFinding, write_report
 
 pytestmark = pytest.mark.slow
 
 MARKUP = "</script><img src=x onerror=alert(1)><b>bold</b>"
-
-
-def shipped_trace(prefix):
-    return read_trace(shipped_traces(prefix)[0])
-
-
-def selected_step(tab):
-    return int(tab.locator("[aria-current=step]").get_attribute("data-step"))
 
 
 def visible_steps(tab):

@@ -4,37 +4,22 @@ import json
 import signal
 import subprocess
 import sys
-from contextlib import contextmanager
 from http.client import HTTPConnection
-from threading import Thread
 from urllib.parse import urlsplit
 
 import pytest
 from attrs import evolve
 
 from tests.report.browser import layout_problems, serious_axe_findings
+from tests.report.viewer import position_when_idle, shipped_trace, viewer_server
 from tests.support.clock import HANG_SECONDS
 from tests.support.paths import ROOT
-from tests.support.shipped_traces import shipped_traces
 from wavetank.cli import main
 from wavetank.core.models import model_named
 from wavetank.core.traces.replay import replay
 from wavetank.core.traces.trace_file import read_trace
 from wavetank.model.cluster.process_actions import Restart
-from wavetank.report.viewer.server import ViewerServer
 from wavetank.report.viewer.session import InteractiveSession, empty_trace
-
-
-def shipped_trace(prefix):
-    return read_trace(shipped_traces(prefix)[0])
-
-
-@contextmanager
-def viewer_server(trace, folder):
-    with InteractiveSession(trace, folder) as session, ViewerServer(session) as server:
-        Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
-        yield server
-        server.shutdown()
 
 
 def request(url, method, path, body=None, **headers):
@@ -57,11 +42,11 @@ def test_repeating_a_trace_by_hand_finds_its_violation_and_saves_it(tmp_path):
         for at, action in enumerate(trace.actions):
             result = take_action(session, at, action)
         assert result["options"]["violated"]
-        assert trace.invariant in dict(result["options"]["invariants"][0][1])
+        assert trace.invariant in dict(dict(result["options"]["invariants"])["Violated"])
         assert result["page"]["divergence"][0] == 4
-        session.save(4)
+        session.save()
         assert session.back(4)["page"]["held"]
-        session.save(3)
+        session.save()
     outcomes = [replay(read_trace(path)) for path in tmp_path.iterdir()]
     assert sorted((each.outcome, each.drifted) for each in outcomes) == [
         ("holds", None),
@@ -74,7 +59,7 @@ def test_a_livelock_found_by_converging_is_saved_as_one(tmp_path):
     trace = shipped_trace("kube-C1-")
     with InteractiveSession(trace, tmp_path) as session:
         assert not session.converge(len(trace.actions))["page"]["held"]
-        session.save(session.last)
+        session.save()
     (saved,) = map(read_trace, tmp_path.iterdir())
     assert (saved.actions, saved.verdict) == (trace.actions, "livelock")
     assert replay(saved).outcome == "same"
@@ -177,11 +162,6 @@ def test_bad_arguments_get_one_error(arguments, error, capsys):
     assert error in capsys.readouterr().err
 
 
-def position_when_idle(tab):
-    tab.wait_for_selector("body[data-busy=false]")
-    return tab.inner_text("#position")
-
-
 @pytest.mark.slow
 def test_branching_by_mouse(tab, tmp_path):
     with viewer_server(shipped_trace("kube-B1-"), tmp_path) as server:
@@ -218,7 +198,6 @@ def test_branching_by_mouse(tab, tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.slow
 def test_branching_by_keyboard(tab, tmp_path):
     with viewer_server(empty_trace("raft", model_named("raft").config()), tmp_path) as server:
         tab.goto(server.url)
@@ -247,6 +226,6 @@ def test_a_branch_after_a_skipped_step_is_saved_without_it(tmp_path):
     stale = evolve(trace, actions=(Restart("scheduler"), *trace.actions), digests=())
     with InteractiveSession(stale, tmp_path) as session:
         take_action(session, len(trace.actions), trace.actions[-1])
-        session.save(len(stale.actions))
+        session.save()
     (path,) = tmp_path.iterdir()
     assert read_trace(path).actions == trace.actions

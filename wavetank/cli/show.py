@@ -141,14 +141,14 @@ def run(options: argparse.Namespace) -> int:
         shown = output / saved.name if output.is_dir() else output
         if shown.resolve() != Path("/dev/stdout").resolve():
             steps = format_count(len(trace.actions), "step")
-            print_line(f"{shown}: {steps}, {trace.invariant} {verdict}")
+            print_line(f"{shown}: {steps}, {verdict}")
     return 0
 
 
 def _print_tables(options: argparse.Namespace) -> int:
     from wavetank.report.focus import EventRanker
     from wavetank.report.kubectl.trace_tables import format_step_tables
-    from wavetank.report.page_data import drift_warning
+    from wavetank.report.page_data import describe_replay
 
     if len(options.files) > 1:
         raise BadInput(f"--get and --step take one trace, found {len(options.files)} files")
@@ -162,25 +162,28 @@ def _print_tables(options: argparse.Namespace) -> int:
             options.namespace or None,
             all_events=is_verbose(),
         )
-        if warning := drift_warning(trace, focus.timeline):
+        if warning := describe_replay(trace, focus.timeline)["warning"]:
             warn(warning)
     print(escape_output(text))  # print_result would wrap the rows
     return 0
 
 
 def _render(trace: Trace, format: str) -> tuple[str, str]:
-    """Return the output, and the verdict of a replay."""
+    """Return the output, and an invariant's name with the verdict of a replay."""
     from wavetank.report.page_data import build_page_data, describe_current_verdict
 
     with only_needed_controllers(trace):
         if format == "html":
             from wavetank.report.page import render_page
+            from wavetank.report.viewer.session import with_all_steps
 
-            data = build_page_data(trace)
-            return render_page(trace, data), data["verdict"]
-        verdict = describe_current_verdict(
-            trace, None if needs_users_code(trace) else replay(trace)
-        )
+            data = build_page_data(with_all_steps(trace))
+            verdict = f"{trace.invariant} {data['verdict']}"
+            if data["violations"]:
+                verdict = "{invariant} is violated in step {step}".format_map(data["violations"][0])
+            return render_page(trace, data), verdict
+        outcome = None if needs_users_code(trace) else replay(trace)
+        verdict = f"{trace.invariant} {describe_current_verdict(trace, outcome)}"
         if format == "mermaid":
             from wavetank.report.mermaid import render_mermaid
 

@@ -1,7 +1,8 @@
 "use strict";
 // Interactive mode: lists the enabled actions of the selected step and sends commands to the server.
 const MAX_ACTIONS_LISTED = 50; // per group; a search narrows the list
-const branch = { options: null, filter: "", message: "", open: new Set(), queue: Promise.resolve(), pending: 0 };
+const OPEN_STATUSES = ["Not checked", "Violated", "Not converged yet"];
+const branch = { options: null, filter: "", message: "", open: new Set(), queue: Promise.resolve(), pending: 0, isSent: false };
 
 async function post(command, fields) {
   const body = JSON.stringify({ at: view.step, version: data.session.version, ...fields });
@@ -29,9 +30,22 @@ function enqueue(work) {
   });
 }
 
+// A command changes what is under the pointer, so the rest of its double-click has no effect.
+document.addEventListener("click", (click) => {
+  if (click.detail < 2) branch.isSent = false;
+  else if (branch.isSent) {
+    click.preventDefault();
+    click.stopPropagation();
+  }
+}, true);
+
+// A command is about the run and the step that were on the screen when the user chose it.
 function send(command, fields) {
+  const chosenIn = data, at = view.step;
+  branch.isSent = true;
   enqueue(async () => {
-    const result = await post(command, fields);
+    if (data !== chosenIn && command !== "save") throw new Error("The run was still changing, so your last choice was ignored.");
+    const result = await post(command, { at, ...fields });
     branch.message = result.message || "";
     if (result.page) {
       load(result.page);
@@ -41,7 +55,7 @@ function send(command, fields) {
     }
     drawHeadline();
     select(view.step);
-    if (document.activeElement === document.body) (byId("filter") || byId("chart")).focus();
+    if (document.activeElement === document.body) (byId("filter") || byId("chart")).focus({ preventScroll: true });
   });
 }
 
@@ -86,7 +100,7 @@ function drawActions() {
       branch.filter = filter.value;
       if (options) list.replaceChildren(...drawActionGroups(options));
     },
-    onkeydown: (key) => key.key === "Enter" && list.querySelector(".action")?.click(),
+    onkeydown: (key) => key.key === "Enter" && !key.repeat && list.querySelector("section .action")?.click(),
   });
   setTimeout(() => document.activeElement === filter && filter.selectionEnd === 0 && filter.select());
   return [filter, later > 0 && make("p", { class: "aside" }, `An action here replaces ${count(later, "later step")}.`), list];
@@ -95,13 +109,21 @@ function drawActions() {
 function drawInvariants() {
   const options = currentOptions();
   if (!options) return "Loading…";
-  return options.invariants.map(([title, rows], at) => rows.length && disclosure(make("b", {}, `${title} (${rows.length})`),
-    () => rows.map(([name, text]) => make("p", { class: "invariant" }, make("code", {}, name), make("span", { class: "aside" }, text))), at < options.invariants.length - 1));
+  return options.invariants.map(([title, rows]) => rows.length && disclosure(make("b", {}, `${title} (${rows.length})`),
+    () => rows.map(([name, text]) => make("p", { class: "invariant" }, make("code", {}, name), make("span", { class: "aside" }, text))), OPEN_STATUSES.includes(title)));
+}
+
+// Each command that removes steps names them.
+function labelCommands() {
+  const from = (first) => (first === lastStep() ? `step ${first}` : `steps ${first} to ${lastStep()}`);
+  const label = (command, text) => { byId(command).firstChild.textContent = text; };
+  label("back", view.step ? `Step back: remove ${from(view.step)}` : "Step back");
+  label("converge", view.step < lastStep() ? `Run until converged: replace ${from(view.step + 1)}` : "Run until converged");
 }
 
 function drawCommands() {
   const button = (command, text, key) => make("button", { id: command, "aria-keyshortcuts": key, onclick: () => send(command) }, text, " ", key && make("kbd", {}, key));
   return make("div", { class: "commands" },
-    button("back", "Step back", "u"), button("converge", "Run until converged", "c"), button("save", "Save as trace", "s"), button("reset", "Reset"),
+    button("save", "Save as trace", "s"), button("reset", "Reset to the loaded run"), button("back", "Step back", "u"), button("converge", "Run until converged", "c"),
     make("span", { id: "message", role: "status" }, branch.message));
 }

@@ -5,15 +5,22 @@ const MIN_FOLD = 3; // shorter runs of closed steps are listed
 const SHORT_TRACE = 40; // a trace up to this length lists all of its steps
 const MAX_LEFT_OUT = 3; // objects named in the line for what a summary leaves out
 const MAX_EFFECTS = 4;
+const MAX_ADDED = 12; // lost messages, or matches of the search, that are added to a summary
 const MAX_DRAWN_IN_FULL = 4; // key steps
 const WINDOW = 20; // open steps drawn on each side of the selected one
 const CAUSE_WEIGHT = 1e6; // more than any lane gets from its events
 const OTHERS = "\0others";
 const TAG_SYMBOLS = { lost: "✕", rejected: "⊘", delayed: "◷", flying: "…", doubled: "×2" };
 
+const violationsAt = (number) => [
+  ...data.violations.filter((each) => each.step === number).map((each) => `✗ ${each.invariant} is violated`),
+  ...(data.steps[number].broken ? [`✗ ${data.invariant} ${data.verdict}`] : [])];
+
+const isClientsStep = (step) => data.focused && step.summary.some(([id]) => data.events[id].from?.startsWith("client/"));
+
 function levelOf(number) {
   if (view.levels.has(number)) return view.levels.get(number);
-  const isOpen = data.steps[number].key || byId("all").checked || view.search || number === view.step;
+  const isOpen = data.steps[number].key || isClientsStep(data.steps[number]) || byId("all").checked || view.search || number === view.step || violationsAt(number).length;
   return isOpen ? SUMMARY : CLOSED;
 }
 
@@ -25,6 +32,31 @@ const elapsed = (first, last) => (data.cluster && first > 0 ? data.steps[last].c
 const timeSinceStart = (number) => `${data.steps[number].clock - data.steps[0].clock} s in all`;
 const sample = (names, limit) => [...names.slice(0, limit), ...(names.length > limit ? [`and ${names.length - limit} more`] : [])];
 
+const leftOutText = (step) => `not drawn: requests for ${sample(step.leftOut.map(short), MAX_LEFT_OUT).join(", ")}`;
+const lostText = (steps) => (steps.some((step) => lostIn(step).length) ? `${count(steps.flatMap(lostIn).length, "message")} lost` : "");
+
+// Return [style, text] for each badge in the title of a step.
+function badgesOf(number) {
+  const step = data.steps[number];
+  return [...[...new Set(step.faults)].map((fault) => ["fault", `fault: ${fault}`]),
+    ["loss", lostText([step])],
+    ["time", elapsed(number, number) > 0 && timeSinceStart(number)],
+    ["differs", data.divergence?.[0] === number && "≠ first difference"]].filter(([, text]) => text);
+}
+
+// A summary also has the lost messages and the matches of the search. It merges watch events itself.
+function summaryOf(step) {
+  const lines = step.summary.map(([id, essential]) => ({ id, essential }));
+  const others = eventsOf(step);
+  for (const { id } of lines) if (others.includes(id)) others.splice(others.indexOf(id), 1);
+  const isMatch = (id) => view.search && eventText(id).includes(view.search);
+  const hasLostWatchEvents = lines.some(({ id }) => isLost(id) && data.events[id].kind === "watch");
+  const isMissingLoss = (id) => isLost(id) && !(hasLostWatchEvents && data.events[id].kind === "watch");
+  const added = [...others.filter(isMatch), ...others.filter((id) => isMissingLoss(id) && !isMatch(id))];
+  const titles = step.count && view.search ? step.small.map(([text]) => text).filter((text) => normalized(text).includes(view.search)) : [];
+  return [...lines, ...[...added.map((id) => ({ id })), ...[...new Set(titles)].map((text) => ({ text }))].slice(0, MAX_ADDED)];
+}
+
 // Return the lines of a step: {id, essential} for an event, {text} for a small step's title,
 // and {actor, effect} for an effect that is drawn in the lane of the component that caused it.
 function linesOf(number) {
@@ -32,7 +64,7 @@ function linesOf(number) {
   if (view.flow !== null && level !== EXPANDED) return eventsOf(step).filter(inFlow).map((id) => ({ id }));
   if (level === CLOSED) return [];
   if (level === SUMMARY && isTerse(number)) return step.actor ? sample(step.effects, MAX_EFFECTS).map((effect) => ({ actor: step.actor, effect })) : [];
-  if (level === SUMMARY) return step.summary.map(([id, essential]) => ({ id, essential }));
+  if (level === SUMMARY) return summaryOf(step);
   const small = step.small.flatMap(([text, events]) => [step.count ? { text } : null, ...events.map((id) => ({ id }))]);
   return [...small.filter(Boolean), ...step.changes.map((id) => ({ id }))];
 }
@@ -55,7 +87,8 @@ function planRows() {
     hidden = [];
   };
   for (const number of numbers) {
-    const isListed = near.has(number) || view.unfolded.has(number) || view.levels.has(number) || number === view.step || data.steps[number].calls.length;
+    const hasCalls = data.steps[number].calls.length || data.steps[number].lostAfter.length;
+    const isListed = near.has(number) || view.unfolded.has(number) || view.levels.has(number) || number === view.step || hasCalls;
     if (isListed || (isShortTrace && data.steps[number].phase === "trace")) {
       flush();
       rows.push({ number, lines: linesOf(number) });
@@ -65,10 +98,12 @@ function planRows() {
   return rows;
 }
 
+const lossesAfter = (number) => data.steps[number].lostAfter.map((id) => ({ id }));
+
 // Return the IDs of the lanes to draw, left to right. Those of the cause are drawn even if idle.
 function planLanes(rows) {
   const weight = new Map(data.lanes.filter((lane) => lane.inCause).map((lane) => [lane.id, CAUSE_WEIGHT]));
-  for (const { id, essential, actor } of rows.flatMap((row) => row.lines || [])) {
+  for (const { id, essential, actor } of rows.flatMap((row) => (row.fold ? [] : [...row.lines, ...lossesAfter(row.number)]))) {
     for (const lane of [actor, data.events[id]?.from, data.events[id]?.to].filter(Boolean)) {
       weight.set(lane, (weight.get(lane) || 0) + (essential ? 1000 : lanes.get(lane).named ? 100 : 1));
     }
@@ -84,23 +119,30 @@ let columns = [];
 const columnOf = (lane) => (columns.includes(lane) ? columns.indexOf(lane) : columns.length - 1);
 const xOf = (lane) => (lane ? ((columnOf(lane) + 0.5) * 100) / columns.length : 50);
 
+// Return the texts of an event's label, in order.
+function labelOf(event) {
+  const ends = [...new Set([event.from, event.to])].filter(Boolean).map(laneTitle).join(" → ");
+  return {
+    ends: ends && `${ends}:`, tag: event.tag ? `${TAG_SYMBOLS[event.fate]} ${event.tag}` : event.warning && "!", text: event.text,
+    reply: event.reply && `⇠ ${event.reply}`, sent: event.sent && `(sent in step ${event.sent})`, detail: event.detail,
+  };
+}
+
 function drawEvent({ id, essential }, number) {
   const event = data.events[id];
   const from = xOf(event.from), to = event.to ? xOf(event.to) : from;
   const isArrow = from !== to;
   const isMerged = [event.from, event.to].some((lane) => lane && !columns.includes(lane));
-  const ends = [event.from, event.to].filter(Boolean).map(laneTitle).join(" → ");
+  const { ends, tag, text, reply, sent, detail } = labelOf(event);
   const showEnds = isMerged || (event.to && event.to !== event.from && !isArrow);
   const canFollow = event.flows && view.flow === null && event.kind === "request";
   const label = make("div", { class: "label", style: `--x:${(from + to) / 2}` },
-    ends && make("span", { class: showEnds ? "ends" : "unseen" }, `${ends}: `),
-    event.tag && make("span", { class: "tag" }, `${TAG_SYMBOLS[event.fate]} ${event.tag}`),
-    event.warning && make("span", { class: "tag" }, "!"),
-    make("span", { class: event.named ? "text named" : "text" }, event.text),
-    event.reply && make("span", { class: "aside" }, ` ⇠ ${event.reply}`),
-    event.sent && make("span", { class: "aside" }, ` (sent in step ${event.sent})`),
+    ends && make("span", { class: showEnds ? "ends" : "unseen" }, `${ends} `),
+    tag && [make("span", { class: "tag" }, tag), " "],
+    make("span", { class: event.named ? "text named" : "text" }, text),
+    [reply, sent].map((each) => each && make("span", { class: "aside" }, ` ${each}`)),
     canFollow && make("button", { class: "link follow", onclick: () => follow(event.flows[0], number) }, "follow"),
-    event.detail && make("div", { class: "detail" }, event.detail));
+    detail && make("div", { class: "detail" }, detail));
   const span = `left:${Math.min(from, to)}%;width:${Math.abs(to - from)}%`;
   const wire = (kind, right) => make("div", { class: classes("wire", kind, right ? "right" : "left"), style: span });
   const kind = classes("line", isArrow ? "arrow" : "note", event.fate, event.warning && "warning", essential && "essential");
@@ -116,32 +158,32 @@ function drawStepLine(line, number) {
 
 const drawCall = (text) => make("div", { class: "phase call" }, text);
 
-function drawStep({ number, lines }, standings) {
+function drawLines(lines, number, standings) {
+  const lifelines = columns.map((lane) => make("i", { class: classes("lifeline", standings.get(lane)), style: `left:${xOf(lane)}%` }));
+  return lines.length && make("div", { class: "lines" }, lifelines, lines.map((line) => drawStepLine(line, number)));
+}
+
+// isNextDrawn: the next row is the next step. The losses then follow its calls, which explain them.
+function drawStep({ number, lines }, standings, isNextDrawn) {
   const step = data.steps[number], level = levelOf(number);
   const hasMore = step.count || eventsOf(step).length > step.summary.length;
   const toggle = level === CLOSED && step.summary.length ? ["▸ open", SUMMARY]
     : level === EXPANDED ? ["▾ collapse", SUMMARY]
     : hasMore ? [`▸ ${step.count ? count(step.count, "small step") : "all events"}`, EXPANDED] : null;
-  const isFirstDifference = data.divergence && data.divergence[0] === number;
   const title = make("div", { class: "title" },
     make("span", { class: "number" }, String(number)),
-    make("span", { class: "say" }, step.say, " ",
-      [...new Set(step.faults)].map((fault) => make("span", { class: "badge fault" }, `fault: ${fault}`)),
-      elapsed(number, number) > 0 && make("span", { class: "badge time" }, timeSinceStart(number)),
-      isFirstDifference && make("span", { class: "badge differs" }, "≠ first difference")),
+    make("span", { class: "say" }, step.say, badgesOf(number).map(([style, text]) => [" ", make("span", { class: `badge ${style}` }, text)])),
     toggle && make("button", { class: "link toggle", tabindex: "-1", "aria-expanded": String(level === EXPANDED), onclick: () => setLevel(number, toggle[1]) }, toggle[0]));
-  const lifelines = columns.map((lane) => make("i", { class: classes("lifeline", standings.get(lane)), style: `left:${xOf(lane)}%` }));
-  const body = lines.map((line) => drawStepLine(line, number));
   const drawn = new Set(lines.map((line) => line.effect || data.events[line.id]?.text));
   const effects = sample(step.effects || [], MAX_EFFECTS).filter((text) => !drawn.has(text));
   return make("div", {
     class: classes("row", step.phase, step.key && "key", step.broken && "broken", step.inCall && "in-call"), "data-step": number,
     "aria-current": number === view.step && "step", onclick: (click) => click.target.closest("button") || !getSelection().isCollapsed || select(number, false),
   }, title, level !== CLOSED && effects.map((text) => make("div", { class: "effect" }, text)),
-  body.length && make("div", { class: "lines" }, lifelines, body),
-  level === SUMMARY && view.flow === null && !isTerse(number) && step.leftOut && make("button", { class: "link left-out", tabindex: "-1", onclick: () => setLevel(number, EXPANDED) },
-    `not drawn: requests for ${sample(step.leftOut.map(short), MAX_LEFT_OUT).join(", ")}`),
-  number === lastStep() && data.finalCalls.map(drawCall), step.broken && make("div", { class: "violation" }, `✗ ${data.invariant} ${data.verdict}`));
+  drawLines(lines, number, standings),
+  level === SUMMARY && view.flow === null && !isTerse(number) && step.leftOut && make("button", { class: "link left-out", tabindex: "-1", onclick: () => setLevel(number, EXPANDED) }, leftOutText(step)),
+  number === lastStep() && data.finalCalls.map(drawCall), !isNextDrawn && drawLines(lossesAfter(number), number, standings),
+  violationsAt(number).map((text) => make("div", { class: "violation" }, text)));
 }
 
 function drawFold(numbers) {
@@ -151,8 +193,9 @@ function drawFold(numbers) {
     drawChart();
     byId("chart").focus();
   };
+  const lost = lostText(numbers.map((number) => data.steps[number]));
   return make("button", { class: "fold", onclick: unfold }, `▸ ${count(numbers.length, "step")} collapsed (${first} to ${last}) `,
-    seconds > 0 && make("span", { class: "badge time" }, `${seconds} s pass, ${timeSinceStart(last)}`));
+    lost && make("span", { class: "badge loss" }, lost), seconds > 0 && make("span", { class: "badge time" }, `${seconds} s pass, ${timeSinceStart(last)}`));
 }
 
 const PHASE_TITLES = {
@@ -177,15 +220,16 @@ function drawChart() {
   const rows = planRows(), standings = new Map(), drawn = [];
   columns = planLanes(rows);
   let applied = 0, phase = "trace";
-  for (const row of rows) {
+  for (const [at, row] of rows.entries()) {
     const number = row.fold ? row.fold[0] : row.number, step = data.steps[number];
     for (; applied <= number; applied += 1) {
       for (const [lane, card] of Object.entries(data.steps[applied].now)) standings.set(lane, card && card[0]);
     }
     if (step.phase !== phase) drawn.push(make("div", { class: "phase" }, PHASE_TITLES[step.phase]));
     if (!row.fold) drawn.push(...step.calls.map(drawCall));
+    if (!row.fold && rows[at - 1]?.number === number - 1) drawn.push(drawLines(lossesAfter(number - 1), number - 1, standings));
     phase = step.phase;
-    drawn.push(row.fold ? drawFold(row.fold) : drawStep(row, standings));
+    drawn.push(row.fold ? drawFold(row.fold) : drawStep(row, standings, rows[at + 1]?.number === number + 1));
   }
   if (!drawn.length) drawn.push(make("p", { class: "empty" }, "No step matches the search."));
   byId("chart").replaceChildren(make("div", { id: "lanes" }), make("div", { id: "rows" }, drawn));

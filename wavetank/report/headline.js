@@ -7,7 +7,8 @@ const OPEN_SECTIONS = ["Warning", "Meanwhile", "Fix", "Outage", "Recovery", "Cal
 const stepLink = (number, text) => make("button", { class: "link", onclick: () => select(number) }, text || `step ${number}`);
 
 function drawEvidence() {
-  const lines = data.evidence.map((text) => make("p", {}, text)), more = lines.slice(MAX_EVIDENCE_LINES);
+  const past = data.violations.flatMap(({ step, invariant, evidence }, at) => [...(at ? [`${invariant} is violated in step ${step}:`] : []), ...evidence]);
+  const lines = [...data.evidence, ...past].map((text) => make("p", {}, text)), more = lines.slice(MAX_EVIDENCE_LINES);
   return lines.length && make("div", { class: "evidence" }, lines.slice(0, MAX_EVIDENCE_LINES), more.length && disclosure(`${more.length} more`, () => more, false));
 }
 
@@ -49,9 +50,23 @@ function drawStepLinks(namesOf) {
   return found.length ? [links, found.length > MAX_STEP_LINKS && `, and ${found.length - MAX_STEP_LINKS} more`] : "none";
 }
 
+// "No violation" needs every check to be evaluated, in every step.
+function drawVerdict() {
+  const verdict = (name, style, ...text) => [make("code", {}, name), " ", make("span", { class: style }, text)];
+  const [first] = data.violations, [open] = data.unchecked;
+  if (!data.held) return verdict(data.invariant, "verdict", data.verdict);
+  if (first) return verdict(first.invariant, "verdict", "is violated in ", stepLink(first.step));
+  return open ? verdict(open[0], "undecided-verdict", "is not checked on this branch") : "No violation";
+}
+
+function drawUnchecked() {
+  const lines = data.unchecked.map(([name, why], at) => (at || data.violations.length ? `${name} is not checked on this branch. ${why}` : why));
+  if (lines.length && !data.violations.length) lines.push("No other invariant is violated so far.");
+  return lines.length && make("p", { class: "unchecked" }, lines.join(" "));
+}
+
 function drawHeadline() {
   const fact = (name, ...value) => make("p", {}, make("b", {}, name), " ", ...value);
-  const title = data.held ? "No violation" : [make("code", {}, data.invariant), " ", make("span", { class: "verdict" }, data.verdict)];
   const [step, buggy, correct] = data.divergence || [];
   const setting = make("p", {}, make("b", {}, `${data.layer} model: `), data.configuration, `; ${data.length}. `, make("b", {}, "Faults: "), drawStepLinks((each) => each.faults),
     data.steps.some((each) => each.operation) && [". ", make("b", {}, "User operations: "), drawStepLinks((each) => (each.operation ? [each.operation] : []))],
@@ -66,7 +81,7 @@ function drawHeadline() {
   byId("headline").replaceChildren(...[
     drawColumn("Violation",
       source.findings && make("button", { id: "findings", class: "link", onclick: () => { location.hash = entry.cell ? `cell=${entry.cell}` : ""; } }, entry.cell ? "← The table" : "← All findings"),
-      make("h1", {}, title), data.says && make("p", { class: "aside" }, data.says.split(/(?<=\.)\s+(?=[A-Z])/)[0]),
+      make("h1", {}, drawVerdict()), drawUnchecked(), data.says && make("p", { class: "aside" }, data.says.split(/(?<=\.)\s+(?=[A-Z])/)[0]),
       cause && drawSection(cause), isEvidenceLeft && drawEvidence(), isSettingLeft && setting),
     drawColumn("Details",
       !isSettingLeft && setting, !isEvidenceLeft && drawEvidence(), [...open, ...closed].map(drawSection),

@@ -49,7 +49,7 @@ def render_mermaid(trace: Trace) -> str:
         lines += ["rect rgba(255, 0, 0, 0.12)", *body, "end"] if step.violated else body
         previous = number
     verdict = (
-        "no violation"
+        "saved with no violation"
         if trace.verdict == "held"
         else f"{trace.invariant} {describe_verdict(trace)}"
     )

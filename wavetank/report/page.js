@@ -39,6 +39,8 @@ const view = {
 function load(update) {
   const kept = update.first ? data : NO_DATA;
   data = {
+    violations: [],
+    unchecked: [],
     ...update,
     steps: kept.steps.slice(0, update.first).concat(update.steps),
     facts: kept.facts.concat(update.facts),
@@ -63,11 +65,5 @@ function stateAt(part, step) {
 
 const eventsOf = (step) => [...step.small.flatMap(([, events]) => events), ...step.changes];
 const inFlow = (id) => (data.events[id].flows || []).includes(view.flow);
-
-function matchesSearch(number) {
-  const step = data.steps[number];
-  const events = eventsOf(step).map((id) => data.events[id]);
-  const texts = events.flatMap((e) => [e.text, e.detail, e.tag, laneTitle(e.from), laneTitle(e.to)]);
-  const reported = (step.reported || []).flatMap(([id]) => data.eventRows[id].slice(2, 5));
-  return [number, step.say, ...step.calls, ...step.faults, ...(step.effects || []), ...texts, ...reported].join(" ").toLowerCase().includes(view.search);
-}
+const isLost = (id) => data.events[id].fate === "lost";
+const lostIn = (step) => [...eventsOf(step).filter(isLost), ...step.lostAfter];

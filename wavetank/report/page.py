@@ -48,6 +48,7 @@ def write_page(trace: Trace, path: Path) -> None:
 SCRIPTS = (
     "page.js",
     "chart.js",
+    "search.js",
     "yaml.js",
     "kubectl.js",
     "services.js",

@@ -6,7 +6,7 @@ A step holds only the parts of the state that it changed.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from functools import partial
 from itertools import groupby
 from typing import Any
@@ -18,16 +18,25 @@ from wavetank.core.defects.bank import put_back
 from wavetank.core.defects.confirmations import title_with_confirmation
 from wavetank.core.defects.defect import Anomaly
 from wavetank.core.extensions import invariants_for
+from wavetank.core.models import model_named
 from wavetank.core.proofs.refinement import refinement_invariant, refinement_names
 from wavetank.core.runs.run import state_after
-from wavetank.core.scene import Arrow, Card, Event, Fact, MessageKind, Note
+from wavetank.core.scene import Arrow, Card, Event, Fact, Lane, MessageKind, Note, is_lost
 from wavetank.core.traces.drift import DriftDetector, SkippedStep
 from wavetank.core.traces.outage_section import parse_outage
-from wavetank.core.traces.replay import ReplayResult, defect_of, invariant_level_label, replay
+from wavetank.core.traces.replay import (
+    ReplayResult,
+    defect_of,
+    invariant_level_label,
+    invariants_to_check,
+    replay,
+    run_enabled_steps,
+)
 from wavetank.core.traces.secret_copies import without_secret_copies
 from wavetank.core.traces.trace import OUTAGE_TITLE, Trace
 from wavetank.core.traces.trace_file import needs_users_code
 from wavetank.core.variants.restrictions import OPERATION_NAMES
+from wavetank.invariants.evaluation import Finding
 from wavetank.invariants.plurals import format_count
 from wavetank.report.drift import describe_drift
 from wavetank.report.focus import EventRanker, ScoredEvent, current_evidence
@@ -41,20 +50,35 @@ from wavetank.report.timeline import DELIVERY_STATUS_TEXT, Step, Timeline
 from wavetank.report.timeline import LAST_ROUNDS_SHOWN as LAST_ROUNDS_SHOWN
 
 MAX_SUBSTEPS_SHOWN = 500
-"""Maximum number of small steps listed for one compound action; the last ones are kept."""
+"""A compound action lists this many of its last small steps, and those that lose a message."""
 
 
 def build_page_data(trace: Trace) -> dict[str, Any]:
     """Replay ``trace`` with its defect injected and return all the data for its page."""
     trace = without_secret_copies(trace)
     focus = EventRanker.of(trace)
-    outcome = current_replay_result(trace, focus.timeline)
     return {
         **describe_outcome(trace, focus),
-        "verdict": describe_current_verdict(trace, outcome),
-        "warning": _build_drift_warning(trace, focus.timeline, outcome),
+        **describe_replay(trace, focus.timeline),
+        "violations": encode_violations(_find_violations(trace) if trace.verdict == "held" else ()),
         **StepEncoder(focus).encode_from(0),
     }
+
+
+def _find_violations(trace: Trace) -> list[tuple[int, Finding]]:
+    """Check a run that was saved without a violation. The model or the invariants may be new."""
+    invariants = invariants_to_check(trace, model_named(trace.model), only=False)
+    with put_back(defect_of(trace)):
+        run = run_enabled_steps(trace, trace.config, invariants)
+    return [(len(run.actions), each) for each in run.findings]
+
+
+def encode_violations(violations: Iterable[tuple[int, Finding]]) -> list[dict[str, Any]]:
+    """Return the data of the violations that a run goes past, given the step of each."""
+    return [
+        {"step": step, "invariant": each.invariant.name, "evidence": each.evidence}
+        for step, each in violations
+    ]
 
 
 def describe_outcome(trace: Trace, focus: EventRanker) -> dict[str, Any]:
@@ -160,6 +184,8 @@ def describe_current_verdict(trace: Trace, outcome: ReplayResult | None) -> str:
     saved = describe_verdict(trace)
     if outcome is None:
         return "was violated when the trace was saved" if needs_users_code(trace) else saved
+    if trace.verdict == "held" and outcome.findings:
+        return f"held when the trace was saved; {outcome.findings[0].invariant.name} is violated"
     if outcome.outcome == "same" or trace.verdict == "held":
         return saved
     now = {
@@ -173,9 +199,13 @@ def describe_current_verdict(trace: Trace, outcome: ReplayResult | None) -> str:
     return f"was violated when the trace was saved; {now[outcome.outcome]}"
 
 
-def drift_warning(trace: Trace, timeline: Timeline) -> str:
-    """Return a warning if the current model no longer reproduces the saved trace, else ""."""
-    return _build_drift_warning(trace, timeline, current_replay_result(trace, timeline))
+def describe_replay(trace: Trace, timeline: Timeline) -> dict[str, str]:
+    """Return the present ``verdict``, and a ``warning`` if the saved trace does not reproduce."""
+    outcome = current_replay_result(trace, timeline)
+    return {
+        "verdict": describe_current_verdict(trace, outcome),
+        "warning": _build_drift_warning(trace, timeline, outcome),
+    }
 
 
 def _build_drift_warning(trace: Trace, timeline: Timeline, outcome: ReplayResult | None) -> str:
@@ -233,6 +263,11 @@ def _find_cause_lanes(focus: EventRanker) -> dict[str, str]:
     return cause_lanes(focus.timeline, has_read_objects=bool(focus.read))
 
 
+def _column_of(lane: Lane) -> tuple[int, str]:
+    """Clients are in the order of their names, and not of their first requests."""
+    return lane.column, lane.title if lane.identity.startswith("client/") else ""
+
+
 def _sole_actor(summary: Sequence[ScoredEvent]) -> str:
     """Return the lane that sends all requests of a summary, or else has all its notes; or ""."""
     events = [each.event for each in summary]
@@ -288,7 +323,7 @@ class StepEncoder:
                 "host": self._cause_lanes.get(lane.identity, ""),
                 "rank": rank[index],
             }
-            for index, lane in sorted(enumerate(lanes), key=lambda each: each[1].column)
+            for index, lane in sorted(enumerate(lanes), key=lambda each: _column_of(each[1]))
         ]
 
     def _encode_step(self, number: int) -> dict[str, Any]:
@@ -314,9 +349,10 @@ class StepEncoder:
             ],
             **self._encode_omitted_writes(step, summary),
             **self._encode_object_changes(number, summary),
-            "count": len(step.small) if step.is_compound else 0,
+            "count": len(step.small) if step.is_compound and step.action else 0,
             "small": list(_encode_small_steps(step, indexes)),
             "changes": [indexes[id(note)] for note in step.changes],
+            "lostAfter": list(map(self._event_index, step.lost_after)),
             "now": self._changed_cards(() if before is None else before.cards, step.cards),
             **self._encode_cluster_changes(before, step),
             **(self._kubectl.encode_step(number) if self._kubectl else {}),
@@ -441,7 +477,9 @@ def _operation_label(action: str) -> str:
 
 def _encode_small_steps(step: Step, indexes: dict[int, int]) -> Iterator[list[Any]]:
     """Yield [text, events] for each small step. Repeats of one action are listed once."""
-    for text, run in groupby(step.small[-MAX_SUBSTEPS_SHOWN:], key=lambda each: each.text):
+    losing = [each for each in step.small[:-MAX_SUBSTEPS_SHOWN] if any(map(is_lost, each.events))]
+    shown = (*losing, *step.small[-MAX_SUBSTEPS_SHOWN:])
+    for text, run in groupby(shown, key=lambda each: each.text):
         repeats = list(run)
         label = text if len(repeats) == 1 else f"{text} ({len(repeats)} times)"
         yield [label, [indexes[id(event)] for each in repeats for event in each.events]]

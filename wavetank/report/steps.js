@@ -9,6 +9,11 @@ function reveal() {
   const top = row.offsetTop - byId("lanes").offsetHeight, bottom = row.offsetTop + row.offsetHeight - chart.clientHeight + 4;
   if (view.step === lastStep() && levelOf(view.step) !== EXPANDED) chart.scrollTop = bottom;
   else if (chart.scrollTop > top || chart.scrollTop < bottom) chart.scrollTop = chart.scrollTop > top ? top : Math.min(top, bottom);
+  // In a small window, the page scrolls too. Of a long step, it shows the part that the chart shows.
+  const inner = row.getBoundingClientRect(), outer = chart.getBoundingClientRect();
+  const below = Math.min(inner.bottom, outer.bottom) - innerHeight;
+  if (outer.top < 0) byId("position").scrollIntoView({ block: "nearest" });
+  else if (below > 0) scrollBy(0, Math.ceil(below));
 }
 
 // Redraw the chart, keeping the selected step where it is on the screen.
@@ -31,6 +36,7 @@ function select(number, scroll = true) {
   redrawInPlace();
   if (scroll) reveal();
   drawPanel();
+  if (data.session) labelCommands();
   history.replaceState(null, "", `#${entry ? `finding=${entries.indexOf(entry) + 1}&` : ""}step=${view.step}`);
 }
 
@@ -75,8 +81,8 @@ const SESSION_KEYS = {
 document.addEventListener("keydown", (key) => {
   if (byId("viewer").hidden || key.ctrlKey || key.metaKey || key.altKey) return;
   const isTyping = key.target.matches?.("input[type=search]");
-  const isScrolling = byId("panel").contains(key.target) && /^(Arrow|Page|Home|End)/.test(key.key);
-  const handler = KEYS[key.key] || (data.session && SESSION_KEYS[key.key]);
+  const isScrolling = key.target.closest?.("#panel, #headline > section") && /^(Arrow|Page|Home|End)/.test(key.key);
+  const handler = KEYS[key.key] || (data.session && !key.repeat && SESSION_KEYS[key.key]);
   if (!handler || ((isTyping || isScrolling) && key.key !== "Escape")) return;
   key.preventDefault();
   handler();
@@ -88,10 +94,11 @@ byId("last").onclick = KEYS.End;
 byId("unfollow").onclick = clearFilters;
 byId("all").onchange = () => follow(view.flow, view.step);
 byId("search").oninput = () => {
-  view.search = byId("search").value.trim().toLowerCase();
+  view.search = normalized(byId("search").value);
   select(view.step);
 };
-byId("search").addEventListener("keydown", (key) => key.key === "Enter" && byId("chart").focus());
+byId("search").addEventListener("keydown", (key) => key.key === "Enter" && selectMatch(view.step));
+byId("chart").addEventListener("keydown", (key) => key.key === "Enter" && key.target === byId("chart") && selectMatch(view.step + 1));
 window.addEventListener("resize", () => byId("viewer").hidden || redrawInPlace());
 
 async function route() {

@@ -26,6 +26,7 @@ from wavetank.model.raft.group.member import (
     new_member,
     step_member,
 )
+from wavetank.model.raft.group.observed import Overflowed
 from wavetank.model.raft.log import Snapshot
 from wavetank.model.raft.message import Message
 from wavetank.model.raft.node import Node, PersistentState, Role
@@ -176,10 +177,14 @@ def apply_member_outcome(
 ) -> Transition[RaftGroup]:
     """Update the group with the outcome of a member's step, and put its messages in flight."""
     network = group.network
+    observed = outcome.observed
     for message in outcome.sent:
+        before = network
         network = network.send(member_id, message.target, message)
+        if network is before:
+            observed += (Overflowed(member_id, message),)
     if network is not group.network:
         group = evolve(group, network=network)
     if outcome.member is not group.members[member_id]:
         group = group.with_member(member_id, outcome.member)
-    return Transition(group, outcome.observed)
+    return Transition(group, observed)

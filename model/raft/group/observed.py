@@ -45,6 +45,16 @@ class Promised(AboutMember):
 
 
 @frozen
+class Overflowed(AboutMember):
+    """``member`` sent ``message``, which is lost because its link is full."""
+
+    message: Message
+
+    def sentence(self) -> str:
+        return f"the link is full, and loses {self.message.sentence()}"
+
+
+@frozen
 class Handled(Observation):
     """A node handled the input ``given``, going from ``before`` to ``after`` (prior to its Ready).
 

@@ -144,7 +144,7 @@ def defect_of(trace: Trace) -> Defect | None:
     return None if trace.defect is None else defect_named(trace.defect)
 
 
-def _invariants_to_check(trace: Trace, model: Model[Any], *, only: bool) -> tuple[Invariant, ...]:
+def invariants_to_check(trace: Trace, model: Model[Any], *, only: bool) -> tuple[Invariant, ...]:
     """Return the trace's own invariant if ``only`` is set, else all that apply."""
     if only and trace.invariant in refinement_names(model):
         return (refinement_invariant(trace.invariant),)
@@ -189,7 +189,7 @@ def _with_other_targets(trace: Trace, saved: ReplayResult) -> ReplayResult:
         return saved
     from wavetank.core.traces.hunt_targets import with_next_target, with_work_for_targets
 
-    invariants = _invariants_to_check(trace, model_named(trace.model), only=True)
+    invariants = invariants_to_check(trace, model_named(trace.model), only=True)
 
     def failure_of(candidate: Candidate[Trace]) -> Run[Any] | None:
         run = run_enabled_steps(with_work_for_targets(candidate.steps), trace.config, invariants)
@@ -263,7 +263,7 @@ def _has_only_release_changed(trace: Trace) -> bool:
     is_custom_model = (trace.model, "") in registered_extensions()
     if not trace.earlier_release or trace.is_edited or is_custom_model:
         return False
-    invariants = _invariants_to_check(trace, model_named(trace.model), only=True)
+    invariants = invariants_to_check(trace, model_named(trace.model), only=True)
     has_users_code = has_user_extensions(trace.model) or any(map(is_user_invariant, invariants))
     return not has_users_code or bool(needed_extensions(trace.made_by))
 
@@ -345,7 +345,7 @@ def replay_without_defect(trace: Trace) -> ReplayResult | None:
             return ReplayResult("other", result.step, f"it is violated as well: {result.why}")
         return ReplayResult("holds", result.step, "the invariant holds")
     model = model_named(trace.model)
-    run = run_enabled_steps(trace, trace.config, _invariants_to_check(trace, model, only=True))
+    run = run_enabled_steps(trace, trace.config, invariants_to_check(trace, model, only=True))
     if run.findings:
         evidence = "; ".join(run.findings[0].evidence)
         return ReplayResult("other", len(run.actions), f"it is violated as well: {evidence}")
@@ -363,7 +363,7 @@ def run_enabled_steps(trace: Trace, config: Any, asked: Sequence[Invariant]) -> 
 
 def _replay(trace: Trace, *, only: bool) -> ReplayResult:
     model = model_named(trace.model)
-    run = Run(model, trace.config, Checker.of(model, _invariants_to_check(trace, model, only=only)))
+    run = Run(model, trace.config, Checker.of(model, invariants_to_check(trace, model, only=only)))
     detector = DriftDetector(trace)
     drifted = 0 if detector.differs(0, run.state) else None
     skipped: dict[int, str] = {}
@@ -421,7 +421,7 @@ def replay_steps(trace: Trace) -> Iterator[ReplayStep | RecoveryResult[Any]]:
     An impossible step becomes a ``SkippedStep``. Only the trace's own invariant is checked.
     """
     model = model_named(trace.model)
-    checker = Checker.of(model, _invariants_to_check(trace, model, only=True))
+    checker = Checker.of(model, invariants_to_check(trace, model, only=True))
     state = initial_state(model, trace.config)
     with hang_watchdog(_watchdog_interval(trace)):
         readings, _ = check_initial_state(checker, state)
@@ -499,7 +499,7 @@ def _run_full_recovery_phase(trace: Trace, model: Model[Any]) -> RecoveryResult[
     """Return the recovery phase that waits for all invariants, if it ends with the trace's
     unsatisfied.
     """
-    run = run_enabled_steps(trace, trace.config, _invariants_to_check(trace, model, only=False))
+    run = run_enabled_steps(trace, trace.config, invariants_to_check(trace, model, only=False))
     is_unsatisfied = any(each.invariant.name == trace.invariant for each in run.findings)
     return run.recovery if is_unsatisfied else None
 
@@ -537,7 +537,7 @@ def rebase_trace(trace: Trace) -> Trace | None:
         if not _replay(trace, only=True).findings:
             trace = extended_trace(trace) or trace
         for max_filler_rounds in (0, 1, 2):
-            checker = Checker.of(model, _invariants_to_check(trace, model, only=True))
+            checker = Checker.of(model, invariants_to_check(trace, model, only=True))
             run = Run(model, trace.config, checker)
             for action in trace.actions:
                 attempts = 0

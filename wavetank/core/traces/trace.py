@@ -24,6 +24,7 @@ It has the values of a rule's arguments, but not their choices or their origin i
 It does not state the feature gate that a StatefulSet's ``maxUnavailable`` turned on.
 It lacks the turns and cut-offs of clients, late writes, broken watches and lagging followers.
 Its lost requests and replies have no length, so only those of etcd's clients take time.
+Its rule calls lack ``clients`` and ``lost``.
 Format 14 also lacks the actions ``kubectl_create`` and ``pass_part_of_second``, and the switches
 and pauses of clients.
 Format 13 also lacks ``EtcdConfig.own_clients``, and the requests and watches of those clients.
@@ -52,6 +53,22 @@ answers. Format 1 also differs in its digests, which include module paths.
 
 
 @frozen
+class LostMessage:
+    """A request of the user's code that has timed out, because it or its reply was lost.
+
+    - ``start``, ``step``: the number of the run's actions before the call, and before the loss.
+    - ``client``: the client of ``concurrently`` that has sent it, as a report names it, or "".
+    - ``call``: a text such as ``etcd.put on line 12``.
+    """
+
+    start: int
+    step: int
+    client: str
+    call: str
+    is_reply: bool = False
+
+
+@frozen
 class RuleCall:
     """A call of a user's rule in a Hypothesis machine.
 
@@ -60,6 +77,8 @@ class RuleCall:
       A value from a Bundle is written as the earlier call that has returned it.
     - ``start``, ``stop``: the range of the trace's actions that the call took; may be empty.
     - ``inside``: the faults and interruptions that the search injected while it ran.
+    - ``clients``: the index of each action that a client of ``concurrently`` took, and its name.
+    - ``lost``: its requests and replies that did not arrive.
     """
 
     rule: str
@@ -68,6 +87,8 @@ class RuleCall:
     start: int
     stop: int
     inside: tuple[InjectionRecord, ...] = ()
+    clients: tuple[tuple[int, str], ...] = ()
+    lost: tuple[LostMessage, ...] = ()
 
 
 @frozen
@@ -107,6 +128,9 @@ class MachineRecord:
     needs_test: str = ""
     has_clients: bool = False
 
+
+CONCURRENT_CLIENT_SUFFIX = " of concurrently"
+"""How the name of etcd's client ends if it is a task of ``concurrently``."""
 
 CAUSE_TITLE = "Cause"
 """The title of the section that says why a trace fails."""

@@ -20,6 +20,7 @@ from wavetank.report.model_views.etcd_events import EtcdEventBuilder
 from wavetank.report.model_views.raft import (
     LOG_ENTRY_LEGEND,
     member_lane,
+    overflow_arrows,
     raft_actor_lanes,
     raft_arrow,
     raft_cards,
@@ -139,4 +140,5 @@ SCENE = Scene(
     etcd_said,
     LOG_ENTRY_LEGEND,
     EtcdEventBuilder(client_lane).of_step,
+    lost=overflow_arrows,
 )

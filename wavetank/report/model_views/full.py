@@ -24,7 +24,7 @@ from wavetank.model.etcd.requests import (
     TxnReply,
 )
 from wavetank.model.interface import Action, Observation, Transition
-from wavetank.model.raft.group.observed import Applied, Committed, Promised
+from wavetank.model.raft.group.observed import Applied, Committed, Overflowed, Promised
 from wavetank.report.model_views.etcd import client_lane, etcd_actor_lanes, etcd_arrow, etcd_cards
 from wavetank.report.model_views.etcd_events import EtcdEventBuilder
 from wavetank.report.model_views.kube import (
@@ -40,7 +40,12 @@ from wavetank.report.model_views.kube_events import (
 )
 from wavetank.report.model_views.kube_lanes import CONTROL_PLANE_LANE, USERS_LANE, server_lane
 from wavetank.report.model_views.objects import object_name, without_default_namespace
-from wavetank.report.model_views.raft import LOG_ENTRY_LEGEND, member_lane, raft_in_flight_arrows
+from wavetank.report.model_views.raft import (
+    LOG_ENTRY_LEGEND,
+    member_lane,
+    overflow_arrows,
+    raft_in_flight_arrows,
+)
 
 
 def full_cards(state: FullState) -> tuple[Card, ...]:
@@ -71,7 +76,7 @@ def full_actor_lanes(action: Action) -> tuple[str, ...]:
 
 def describe_full_observation(observation: Observation) -> str:
     """Describe a control plane observation, or an etcd request or response. Hide etcd internals."""
-    if isinstance(observation, Promised | Committed | Applied | Executed):
+    if isinstance(observation, Promised | Committed | Applied | Executed | Overflowed):
         return ""
     if isinstance(observation, Invoked):
         call = observation.request
@@ -185,4 +190,5 @@ SCENE = Scene(
     LOG_ENTRY_LEGEND,
     full_events,
     lambda state: state.plane,
+    overflow_arrows,
 )

@@ -54,7 +54,7 @@ from wavetank.report.model_views.objects import describe_changes, object_name, s
 from wavetank.report.model_views.objects import without_default_namespace as short
 
 MAX_STALE_OBJECTS_SHOWN = 8
-"""Maximum number of undelivered events, and of stale objects, drawn for one reconcile."""
+"""Maximum number of delayed events, and of stale objects, drawn for one reconcile."""
 
 
 def kube_events(
@@ -188,11 +188,13 @@ class _StepEventCollector:
             for stream in streams
             for change in cache.pending(stream, self.before.informers[stream][process].position)
         ]
-        labels = {
-            (_watch_event_type(change), " ".join(split_stream_key(stream, change.key))): None
+        labels = [
+            (_watch_event_type(change), " ".join(split_stream_key(stream, change.key)))
             for stream, change in pending
-        }
-        for event_type, name in list(labels)[:MAX_STALE_OBJECTS_SHOWN]:
+        ]
+        if fate is not Fate.LOST:
+            labels = list(dict.fromkeys(labels))[:MAX_STALE_OBJECTS_SHOWN]
+        for event_type, name in labels:
             arrow = self._watch_arrow(process, f"{event_type} {short(name)}", fate, (name,))
             self.events.append(evolve(arrow, minor=minor))
 

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from wavetank.core.scene import Lane
-from wavetank.model.cluster.cluster import KUBECTL
+from wavetank.model.cluster.api_client import is_api_client
+from wavetank.model.cluster.cluster import CLIENTS_PROCESS, KUBECTL
 from wavetank.model.cluster.controller_registry import KUBELET_PREFIX
 from wavetank.model.semantic_types import ProcessName
 
@@ -33,6 +34,12 @@ def process_lane(process: ProcessName) -> Lane:
 def node_lane(name: str) -> Lane:
     """Return the lane for a node and its kubelet."""
     return Lane(f"node/{name}", f"node {name}", (name, KUBELET_PREFIX + name), 2)
+
+
+def is_outside_client(lane: str) -> bool:
+    """Return whether a lane's ID is that of kubectl, or of another client that a test drives."""
+    kind, _, name = lane.partition("/")
+    return kind in (USERS_LANE.identity, "client") or name == CLIENTS_PROCESS or is_api_client(name)
 
 
 def is_kubelet(name: str) -> bool:

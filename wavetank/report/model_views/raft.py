@@ -4,6 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from functools import cache
+from typing import Any
+
+from attrs import evolve
 
 from wavetank.core.scene import Arrow, Card, Event, Fact, Fate, Lane, Note, Scene, Standing
 from wavetank.model.identity_cache import memoize_recent_calls
@@ -15,6 +18,7 @@ from wavetank.model.raft.group.observed import (
     Committed,
     Crashed,
     Handled,
+    Overflowed,
     Promised,
     Restarted,
 )
@@ -133,6 +137,14 @@ def raft_in_flight_arrows(group: RaftGroup) -> Iterator[Arrow]:
         yield _message_arrow(source, target, message, Fate.FLYING)
 
 
+def overflow_arrows(done: Transition[Any]) -> Iterator[Arrow]:
+    """Yield an arrow for each message that a full link has lost."""
+    for each in done.observed:
+        if isinstance(each, Overflowed):
+            arrow = _message_arrow(each.member, each.message.target, each.message, Fate.LOST)
+            yield evolve(arrow, detail="the link is full", minor=True)
+
+
 @memoize_recent_calls(1024)
 def _message_arrow(source: int, target: int, message: Message, fate: Fate) -> Arrow:
     return Arrow(
@@ -152,8 +164,10 @@ def raft_actor_lanes(action: Action) -> tuple[str, ...]:
 
 
 def describe_raft_observation(observation: Observation) -> str:
-    """Describe an observation. Hide ``Promised`` and ``Handled``, which only invariants use."""
-    return "" if isinstance(observation, Promised | Handled) else observation.sentence()
+    """Describe an observation. Hide those that only invariants use, and one that is an arrow."""
+    return (
+        "" if isinstance(observation, Promised | Handled | Overflowed) else observation.sentence()
+    )
 
 
 def raft_events(group: RaftGroup, action: Action, done: Transition[RaftGroup]) -> Iterator[Event]:
@@ -204,4 +218,5 @@ SCENE = Scene(
     describe_raft_observation,
     LOG_ENTRY_LEGEND,
     raft_events,
+    lost=overflow_arrows,
 )

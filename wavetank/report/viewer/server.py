@@ -74,7 +74,7 @@ def _run_command(session: InteractiveSession, command: str, body: Any) -> dict[s
         case "reset":
             return session.reset()
         case "save":
-            return session.save(step_number)
+            return session.save()
     raise BadInput(f"unknown command {command!r}")
 
 

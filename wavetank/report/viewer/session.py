@@ -12,12 +12,12 @@ from attrs import evolve
 
 from wavetank.core.defects.bank import put_back
 from wavetank.core.errors import BadInput
-from wavetank.core.extensions import invariants_for, loaded_extensions
+from wavetank.core.extensions import loaded_extensions
 from wavetank.core.runs.run import Run, state_digests
 from wavetank.core.runs.step_failures import NO_STEP_RAISES, STEP_ERRORS, running_step
 from wavetank.core.traces.drift import SkippedStep
 from wavetank.core.traces.record import build_trace, describe_provenance
-from wavetank.core.traces.replay import defect_of
+from wavetank.core.traces.replay import defect_of, replay_steps
 from wavetank.core.traces.trace import Trace
 from wavetank.core.traces.trace_file import save_trace
 from wavetank.core.variants.restrictions import (
@@ -25,16 +25,20 @@ from wavetank.core.variants.restrictions import (
     fault_labels,
     fault_limits,
 )
-from wavetank.invariants.checker import Checker
-from wavetank.invariants.evaluation import Finding
 from wavetank.invariants.invariant import Kind
 from wavetank.invariants.plurals import format_count
 from wavetank.model.faults import fault_rule_label
 from wavetank.model.interface import Action, Transition
 from wavetank.report.divergence import find_divergence
 from wavetank.report.focus import EventRanker, current_evidence
-from wavetank.report.page_data import StepEncoder, describe_outcome, drift_warning
+from wavetank.report.page_data import (
+    StepEncoder,
+    describe_outcome,
+    describe_replay,
+    encode_violations,
+)
 from wavetank.report.timeline import Timeline
+from wavetank.report.viewer.step_checks import StepChecks
 
 DRIVER_NAME = "interactive"
 """The driver recorded in the traces that a session saves."""
@@ -57,6 +61,17 @@ def empty_trace(
     )
 
 
+def with_all_steps(trace: Trace) -> Trace:
+    """Return a trace to view. A saved branch that goes past its violation must not end there."""
+    if trace.driver != DRIVER_NAME or trace.verdict != "violated":
+        return trace
+    with put_back(defect_of(trace)):
+        ends_early = len(list(replay_steps(trace))) < len(trace.actions)
+    if ends_early:
+        return evolve(trace, verdict="held", invariant=NO_STEP_RAISES.name, evidence=())
+    return trace
+
+
 class InteractiveSession:
     """One run, starting as ``trace``. Use it as a context manager, which injects the defect.
 
@@ -66,7 +81,8 @@ class InteractiveSession:
     """
 
     def __init__(self, trace: Trace, folder: Path | None) -> None:
-        self._original, self._folder = trace, folder
+        self._original = with_all_steps(trace)
+        self._folder = folder
         self._injection = ExitStack()
         self.version = 0
 
@@ -87,18 +103,18 @@ class InteractiveSession:
     def _load(self, trace: Trace) -> None:
         self.trace = trace
         self.timeline = Timeline.of(trace, every_round=True)
-        self._runs: list[Run[Any]] = []
-        self._unchecked: dict[str, Finding] = {}
+        self._checks = StepChecks(evolve(self._original, config=trace.config), self.timeline)
         self._rank_events()
 
     def _rank_events(self) -> None:
         """Rank all steps against the current evidence, and compare with the correct model."""
-        divergence, self._warning = None, ""
+        divergence = None
+        self._replayed: dict[str, str] = {}
         if self.trace.verdict != "held":
             self._injection.close()
             try:
                 divergence = find_divergence(self.trace, self.timeline)
-                self._warning = drift_warning(self.trace, self.timeline)
+                self._replayed = describe_replay(self.trace, self.timeline)
             finally:
                 self._inject_defect()
         evidence = current_evidence(self.trace, self.timeline)
@@ -115,45 +131,30 @@ class InteractiveSession:
         if not first:
             self._encoder = StepEncoder(self._focus)
             self.version += 1  # tables start again, so other open pages cannot be updated
+        is_held = self.trace.verdict == "held"
         return {
             **describe_outcome(self.trace, self._focus),
             **self._encoder.encode_from(first),
-            "warning": self._warning,
+            **self._replayed,
+            "violations": encode_violations(
+                self._checks.at(self.last).violations if is_held else ()
+            ),
+            "unchecked": list(self._unchecked().items()) if is_held else [],
             "session": {"version": self.version},
         }
 
-    def _run_at(self, at: int) -> Run[Any]:
-        """Return the run up to a step, with every invariant checked. It must not be modified.
-
-        A loaded trace may violate other invariants before its own. Those are checked no further.
-        """
-        model = self.timeline.model
-        while len(self._runs) <= at:
-            number = len(self._runs)
-            step = self.timeline.steps[number]
-            if step.action is None:
-                known = invariants_for(model, self.trace.defect or "")
-                wanted = (
-                    i
-                    for i in known
-                    if i.kind is not Kind.SOMETIMES and i.name not in self._unchecked
-                )
-                run = Run(model, self.trace.config, Checker.of(model, wanted))
-            else:
-                run = Run.resume(self._runs[-1])
-                if isinstance(step.action, SkippedStep):
-                    run.append(step.action, run.state, run.readings, ())
-                else:
-                    run.step(step.action)
-            new_findings = {
-                f.invariant.name: f for f in run.findings if f.invariant.name not in self._unchecked
-            }
-            if new_findings and not step.violated:
-                self._unchecked |= new_findings
-                self._runs.clear()
-            else:
-                self._runs.append(run)
-        return self._runs[at]
+    def _unchecked(self) -> dict[str, str]:
+        """Return the checks that a branch leaves open, each with the reason."""
+        original = self._original
+        unchecked = {}
+        if original.machine is not None:
+            test = original.required_test or original.machine.name
+            name = original.invariant if original.is_own_check else test
+            unchecked[name] = f"The viewer does not evaluate the claims and assertions of {test}."
+        liveness = (each.name for each in self._checks.invariants if each.kind is Kind.EVENTUALLY)
+        if original.invariant in liveness and self.timeline.recovery is None:
+            unchecked[original.invariant] = "It must hold in the end, so run until converged."
+        return unchecked
 
     def _enabled(self, at: int) -> list[Action]:
         step = self.timeline.steps[at]
@@ -180,6 +181,9 @@ class InteractiveSession:
             groups.setdefault((name, bool(fault)), []).append(
                 (index, scene.describe_action(state, action))
             )
+        statuses = self._checks.by_status(at)
+        if self._original.machine is not None and not self._is_dead_end(at):
+            statuses = {"Not checked": self._unchecked(), **statuses}
         return {
             "at": at,
             "violated": self._is_dead_end(at),
@@ -188,42 +192,16 @@ class InteractiveSession:
                 for (name, fault), actions in groups.items()
             ],
             "spent": [f for f in fault_labels(model) if (f, True) not in groups],
-            "invariants": self._invariants_by_status(at),
+            "invariants": [(status, list(rows.items())) for status, rows in statuses.items()],
         }
-
-    def _invariants_by_status(self, at: int) -> list[tuple[str, list[tuple[str, str]]]]:
-        """Return the invariants by status, each with its evidence or definition."""
-        run = self._run_at(at)
-        step_findings = self.timeline.findings if self.timeline.steps[at].violated else ()
-        violated = {
-            f.invariant.name: "; ".join(f.evidence) for f in (*run.findings, *step_findings)
-        }
-        statuses = run.checker.reached(run.state, run.readings)
-        unconverged = {
-            s.invariant.name: "; ".join(s.missing)
-            for s in statuses
-            if s.missing and s.invariant.name not in violated
-        }
-        unchecked = {name: "; ".join(f.evidence) for name, f in self._unchecked.items()}
-        holding = [
-            (i.name, i.doc.partition(". ")[0])
-            for i in run.checker.invariants
-            if i.name not in violated and i.name not in unconverged
-        ]
-        return [
-            ("Violated", list(violated.items())),
-            ("Violated by the loaded trace, and no longer checked", list(unchecked.items())),
-            ("Not converged yet", list(unconverged.items())),
-            ("Holding", holding),
-        ]
 
     def _truncate_after(self, at: int) -> int:
         """Remove the steps after ``at``, and return the first step that the page must reload."""
         had_outcome = self.trace.verdict != "held"
         self.timeline.truncate(at)
-        del self._runs[at + 1 :]
+        self._checks.truncate(at)
         self.trace = self._held_trace(at)
-        self._warning = ""
+        self._replayed = {}
         if self._focus.divergence and self._focus.divergence.step > at:
             self._focus.divergence = None
         return at if had_outcome else at + 1
@@ -252,9 +230,10 @@ class InteractiveSession:
             self.trace = self._held_trace(self.last)
         return self._page_update(first, message)
 
-    def _page_update(self, first: int, message: str = "") -> dict[str, Any]:
+    def _page_update(self, first: int, message: str = "", at: int | None = None) -> dict[str, Any]:
+        """The page selects step ``at``, by default the last one."""
         self.version += 1
-        options = self.options(self.last)
+        options = self.options(self.last if at is None else at)
         return {"page": self.page(first), "options": options, "message": message}
 
     def take(self, at: int, index: int) -> dict[str, Any]:
@@ -262,13 +241,22 @@ class InteractiveSession:
         enabled = self._enabled(at)
         if not 0 <= index < len(enabled):
             raise BadInput(f"no action {index}: {len(enabled)} are enabled after step {at}")
-        action, before = enabled[index], self._run_at(at)
+        action = enabled[index]
+        if self._repeats_own_failure(at, action):
+            self._load(self._original)
+            return self._page_update(0, "These are the steps of the loaded trace.")
+        before = self._checks.at(at).run
         run = Run.resume(before)
         run.step(action)
         first = self._truncate_after(at)
         self.timeline.add(action, self._small_steps(before, action, run))
-        self._runs.append(run)
         return self._finish(first, run)
+
+    def _repeats_own_failure(self, at: int, action: Action) -> bool:
+        """Return whether the action completes the steps in which a test's own check has failed."""
+        branch = self._held_trace(at)
+        inputs = evolve(branch, actions=(*branch.actions, action)).inputs
+        return self._original.is_own_check and inputs == self._original.inputs
 
     def _small_steps(
         self, before: Run[Any], action: Action, after: Run[Any]
@@ -299,44 +287,49 @@ class InteractiveSession:
         """Run the recovery phase from step ``at``, dropping later steps."""
         if self._is_dead_end(at):
             raise BadInput("An invariant is violated here. Step back first.")
-        before = self._run_at(at)
+        before = self._checks.at(at).run
         run = Run.resume(before)
         run.settle()
         first = self._truncate_after(at)
         if run.recovery is not None:
             self.timeline.add_recovery(run.recovery, every_round=True)
             rounds = format_count(run.recovery.rounds, "round")
-            return self._finish(first, run, f"Converged after {rounds} without a violation.")
+            return self._finish(first, run, f"Converged after {rounds}.")
         for action in islice(run.actions, at, None):  # recovery violated a safety invariant
             after = Run.resume(before)
             after.step(action)
             self.timeline.add(action, self._small_steps(before, action, after))
-            self._runs.append(before := after)
+            before = after
         return self._finish(first, run)
 
     def allow(self, at: int, fault: str) -> dict[str, Any]:
-        """Raise a fault's limit by one, and repeat the steps up to ``at`` in that configuration."""
+        """Raise a fault's limit by one, and repeat all steps in that configuration."""
         limits = fault_limits(self.trace.config)
         limits[fault] = limits.get(fault, 0) + 1
         config = Restrictions(faults=limits).apply(self.timeline.model, self.trace.config)
-        # If step ``at`` violates an invariant, stop one step before it.
-        self._load(evolve(self._held_trace(at - self._is_dead_end(at)), config=config))
-        return self._page_update(0, f"The limit of {fault} is now {limits[fault]}.")
+        self._load(evolve(self.trace, config=config, digests=(), read_inputs=None))
+        message = f"The limit of {fault} is now {limits[fault]}."
+        return self._page_update(0, message, min(at, self.last))
 
     def reset(self) -> dict[str, Any]:
         """Return to the run that the session started with."""
         self._load(self._original)
         return self._page_update(0)
 
-    def save(self, at: int) -> dict[str, Any]:
-        """Save the run up to step ``at`` as a trace."""
+    def save(self) -> dict[str, Any]:
+        """Save the whole run as a trace. Without a violation at its end, it has its first one."""
         if self._folder is None:
             raise BadInput("Saving is disabled by --no-save.")
-        trace = self.trace if self.timeline.steps[at].violated else self._held_trace(at)
+        trace = self.trace
+        note = ""
+        if trace.verdict == "held" and (violating := self._checks.at(self.last).violating):
+            found = build_trace(violating[0], defect_of(trace), DRIVER_NAME, None, digested=False)
+            trace = evolve(found, actions=trace.actions, manifests=trace.manifests)
+            note = f". A replay ends at the violation in step {len(found.actions)}."
         if not trace.digests:
             taken = (each for each in trace.actions if not isinstance(each, SkippedStep))
             trace = evolve(trace, actions=tuple(taken))
             digests = state_digests(self.timeline.model, trace.config, trace.actions)
             trace = evolve(trace, digests=digests, read_inputs=None)
         path = save_trace(trace, self._folder)
-        return {"message": f"Saved {format_count(len(trace.actions), 'step')} as {path}"}
+        return {"message": f"Saved {format_count(len(trace.actions), 'step')} as {path}{note}"}

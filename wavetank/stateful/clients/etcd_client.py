@@ -12,6 +12,7 @@ from attrs import frozen
 
 from wavetank.core.errors import BadInput, require_known, short_repr
 from wavetank.core.traces.codec import from_json_data, to_json_data
+from wavetank.core.traces.trace import CONCURRENT_CLIENT_SUFFIX
 from wavetank.model.etcd.client import WatchSubscription
 from wavetank.model.etcd.client_actions import GiveUp
 from wavetank.model.etcd.cluster import EtcdState
@@ -265,13 +266,22 @@ class EtcdClient:
         if require_leader and not self._state.group.running(server).leader:
             return EtcdError(NO_LEADER)
         number = self._state.watched + 1
-        self._execution.advance(OpenOwnWatch(self._name, server, f"t{number}", request), as_is=True)
+        self._execution.advance(
+            OpenOwnWatch(self._sender, server, f"t{number}", request), as_is=True
+        )
         self._execution.follower_lag.note_current(server)
         return EtcdWatch(self, number, resumes=resume, requires_leader=require_leader)
 
     @property
     def _state(self) -> EtcdState:
         return self._execution.run.state
+
+    @property
+    def _sender(self) -> str:
+        """The model's client that sends a request now. Each task of ``concurrently`` is one."""
+        clients = self._execution.running_clients
+        task = None if clients is None or self._is_late else clients.running
+        return self._name if task is None else task.name + CONCURRENT_CLIENT_SUFFIX
 
     def _late_sender(self) -> EtcdClient:
         """Return the client that sends a write after this one has given it up. It never waits."""
@@ -302,8 +312,7 @@ class EtcdClient:
             return TIMED_OUT
         clients = execution.running_clients
         task = None if clients is None or self._is_late else clients.running
-        name = self._name if task is None else f"{task.name} of concurrently"
-        reply = self._reply_of(server, name, request, deadline)
+        reply = self._reply_of(server, self._sender, request, deadline)
         if reply is None:
             return TIMED_OUT
         if isinstance(reply, Refused):
@@ -399,6 +408,7 @@ class EtcdWatch:
         self, client: EtcdClient, number: int, *, resumes: bool, requires_leader: bool
     ) -> None:
         self._client = client
+        self._owner = client._sender
         self._execution = client._execution
         self._number = number
         self._resumes = resumes
@@ -460,12 +470,11 @@ class EtcdWatch:
         self._close()
 
     def _close(self) -> None:
-        self._execution.advance(CancelOwnWatch(self._client._name, f"t{self._number}"), as_is=True)
+        self._execution.advance(CancelOwnWatch(self._owner, f"t{self._number}"), as_is=True)
 
     @property
     def _subscription(self) -> WatchSubscription | None:
-        client = self._client
-        return client._state.client(client._name).watches.get(f"t{self._number}")
+        return self._client._state.client(self._owner).watches.get(f"t{self._number}")
 
     @property
     def _is_open(self) -> bool:

@@ -112,6 +112,7 @@ def time_out(
     """Let the present call fail after that many seconds. Other clients go on meanwhile."""
     __tracebackhide__ = True
     assert execution.rule_run is not None
+    execution.rule_run.note_loss(is_reply=reply is not None)
     if seconds and request.is_awaited:
         execution.time.run_for(seconds)
     return execution.rule_run.noted(request.timed_out(reply, seconds))

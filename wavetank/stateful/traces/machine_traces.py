@@ -31,6 +31,7 @@ from wavetank.core.traces.trace import (
     CAUSE_TITLE,
     CIRCUMSTANCES_TITLE,
     OUTAGE_TITLE,
+    LostMessage,
     MachineRecord,
     RuleCall,
     Section,
@@ -63,6 +64,7 @@ from wavetank.stateful.execution.scripts import (
     InvalidScript,
     MachineFailure,
     RuleInvocation,
+    RuleLog,
 )
 from wavetank.stateful.hypothesis_api.draws import describe_arguments
 from wavetank.stateful.options.accepted_findings import ACCEPT_TITLE, describe_how_to_accept
@@ -73,6 +75,7 @@ from wavetank.stateful.traces.injections import (
     with_injections,
 )
 from wavetank.stateful.traces.notes import NOTES_TITLE, format_notes, recording_notes
+from wavetank.stateful.traces.races import name_of_client
 from wavetank.stateful.traces.rule_arguments import (
     dump_arguments,
 )
@@ -374,13 +377,21 @@ def _record_call(span: EntryActionSpan, home: str) -> RuleCall:
     call = span.entry
     assert isinstance(call, RuleInvocation)
     text = _escape_and_truncate(f"{call.rule}({describe_arguments(call.arguments)})")
+    log = span.log or RuleLog()
     inside = tuple(
         evolve(
             each,
             text=_escape_and_truncate(each.text),
             source=tuple(map(_escape_and_truncate, each.source)),
         )
-        for each in (span.log.injected if span.log else ())
+        for each in log.injected
     )
     arguments = dump_arguments(call.arguments, home)
-    return RuleCall(call.rule, text, arguments, span.start, span.stop, inside)
+    clients = tuple((index, name_of_client(each)) for index, each in log.client_calls.items())
+    lost = tuple(
+        LostMessage(
+            e.steps, step, name_of_client(e) if e.client else "", e.method_and_line(), is_reply
+        )
+        for step, e, is_reply in log.losses
+    )
+    return RuleCall(call.rule, text, arguments, span.start, span.stop, inside, clients, lost)

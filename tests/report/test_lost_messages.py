@@ -1,0 +1,103 @@
+"""The page draws each message that the model loses."""
+
+from collections import Counter
+
+import pytest
+from attrs import evolve
+
+from tests.report.browser import layout_problems
+from tests.report.viewer import shipped_trace
+from wavetank import ControlPlaneConfig
+from wavetank.core.defects.bank import put_back
+from wavetank.core.traces.replay import defect_of
+from wavetank.model.network.messages import Network
+from wavetank.model.raft.group.rules import Drop
+from wavetank.report.timeline import Timeline
+from wavetank.report.viewer.session import empty_trace
+from wavetank.stateful import FullMachine
+
+pytestmark = pytest.mark.slow
+
+DRAWN_LOSSES = """() => {
+  const texts = [];
+  const press = (key) => document.body.dispatchEvent(new KeyboardEvent("keydown", { key, bubbles: true }));
+  const selected = () => document.querySelector("[aria-current=step]");
+  const search = document.getElementById("search");
+  search.value = "✕ lost";
+  search.dispatchEvent(new Event("input"));
+  press("Home");
+  for (let previous = null; ; previous = selected().dataset.step) {
+    press("ArrowDown");
+    if (!selected() || selected().dataset.step === previous) return texts;
+    press("ArrowRight");
+    for (const line of selected().querySelectorAll(".line.lost")) {
+      texts.push(line.querySelector(".label span").textContent + line.querySelector(".text").textContent);
+    }
+    press("ArrowLeft");
+  }
+}"""
+"""Expands each step with a loss, and returns the lanes and the text of each lost arrow."""
+
+
+def losses_of_the_model(trace, monkeypatch):
+    """Return what the network discards on a full link, in a crash, or by the fault ``drop``."""
+    lost = Counter()
+    send = Network.send
+    without = Network.without
+
+    def count(messages):
+        lost.update(f"member {m.source} → member {m.target}: {m.words()}" for m in messages)
+
+    def counting_send(network, source, target, message):
+        count([message] if len(network.waiting(source, target)) >= network.capacity else [])
+        return send(network, source, target, message)
+
+    def counting_without(network, address):
+        count(message for (_, target), _, message in network.in_flight() if target == address)
+        return without(network, address)
+
+    with put_back(defect_of(trace)), monkeypatch.context() as patch:
+        timeline = Timeline.of(trace, every_round=True)
+        patch.setattr(Network, "send", counting_send)
+        patch.setattr(Network, "without", counting_without)
+        for before, step in zip(timeline.steps, timeline.steps[1:], strict=False):
+            state = before.state
+            for small in step.small:
+                if isinstance(small.action, Drop):
+                    network = getattr(getattr(state, "etcd", state), "group", state).network
+                    count(network.waiting(small.action.source, small.action.target)[:1])
+                state = timeline.model.step(state, small.action).state
+    return lost
+
+
+def drawn_raft_losses(tab):
+    return Counter(each for each in tab.evaluate(DRAWN_LOSSES) if ": Msg" in each)
+
+
+@pytest.mark.parametrize("prefix", ["raft-R13-", "raft-R3-leader", "full-R3-"])
+def test_the_page_has_the_losses_of_the_model(opened, monkeypatch, prefix):
+    trace = shipped_trace(prefix)
+    expected = losses_of_the_model(trace, monkeypatch)
+    assert expected
+    tab = opened(trace)
+    badges = tab.locator(".badge.loss").all_inner_texts()
+    assert sum(int(each.split()[0]) for each in badges) == expected.total()
+    assert layout_problems(tab) == []
+    assert drawn_raft_losses(tab) == expected
+
+
+def test_so_has_that_of_a_control_plane_with_a_dead_host(opened, monkeypatch, tank_simulation):
+    hosts = ControlPlaneConfig(hosts=3)
+    cluster = tank_simulation(machine=FullMachine, control_plane=hosts, check_model=False)
+    assert cluster.inject("crash_host", "cp3")
+    cluster.run_for(8)
+    run = cluster.current_run
+    trace = evolve(empty_trace("full", run.config), actions=tuple(run.actions))
+    expected = losses_of_the_model(trace, monkeypatch)
+    assert expected
+    assert drawn_raft_losses(opened(trace)) == expected
+
+
+def test_an_open_step_shows_its_losses_without_being_expanded(opened):
+    tab = opened("raft-R13-")
+    assert "the link is full" in tab.inner_text("[aria-current] .line.lost")

@@ -1,0 +1,131 @@
+"""Shows the clients of a user's procedure as its report names them, and the messages they lose.
+
+The model knows neither. It has one lane for all users of kubectl, and a lost request takes no step.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+from attrs import evolve
+
+from wavetank.core.scene import Arrow, Event, Fate, Lane, MessageKind, Note
+from wavetank.core.traces.trace import CONCURRENT_CLIENT_SUFFIX, LostMessage, MachineRecord
+from wavetank.report.model_views.kube_lanes import is_outside_client
+
+if TYPE_CHECKING:
+    from wavetank.report.timeline import Timeline
+
+
+def mark_clients(timeline: Timeline, machine: MachineRecord) -> None:
+    """Change the lanes and the steps of the timeline of a machine's trace."""
+    names = {index + 1: name for call in machine.calls for index, name in call.clients}
+    for call in machine.calls:
+        for injected in call.inside:
+            if injected.interruption is None:  # that step is the search's
+                names.pop(injected.step + 1, None)
+    if machine.has_clients and timeline.scene.cluster is None:
+        _name_etcd_clients(timeline, names)
+    elif names:
+        _separate_kubernetes_clients(timeline, names)
+    for call in machine.calls:
+        for lost in call.lost:
+            if lost.step < len(timeline.steps):  # else the replay has ended earlier
+                _mark_loss(timeline, lost)
+
+
+def _name_etcd_clients(timeline: Timeline, names: dict[int, str]) -> None:
+    """Each task is a client of the model already. An older trace lacks its function's name."""
+    titles: dict[str, str] = {}
+    for number, step in enumerate(timeline.steps):
+        if client := getattr(step.action, "client", ""):
+            title = titles.setdefault(client, _etcd_client_title(client, names.get(number)))
+            timeline.steps[number] = evolve(step, text=step.text.replace(client, title, 1))
+    for identity, lane in timeline.lanes.items():
+        title = titles.get(lane.title) or _etcd_client_title(lane.title, None)
+        timeline.lanes[identity] = evolve(lane, title=title)
+
+
+def _etcd_client_title(client: str, name: str | None) -> str:
+    if client.endswith(CONCURRENT_CLIENT_SUFFIX):
+        return name or client.removesuffix(CONCURRENT_CLIENT_SUFFIX)
+    if client == "client 1":
+        return "the test"
+    return re.sub("^client ", "the test's etcd_client ", client)
+
+
+def _separate_kubernetes_clients(timeline: Timeline, names: dict[int, str]) -> None:
+    """Move each request to its client's lane. A response that comes later follows its request."""
+    waiting: defaultdict[tuple[str, ...], list[str]] = defaultdict(list)
+
+    def moved(event: Event, client: str) -> Event:
+        if isinstance(event, Note):
+            return event
+        if is_outside_client(event.source):
+            event = evolve(event, source=client or event.source)
+            if not event.reply and event.fate is not Fate.FLYING:
+                waiting[event.flows].append(event.source)
+        elif is_outside_client(event.target):
+            senders = waiting[event.flows] if event.flows else []
+            event = evolve(event, target=senders.pop(0) if senders else client or event.target)
+        return event
+
+    for number, step in enumerate(timeline.steps):
+        client = ""
+        text = step.text
+        if name := names.get(number):
+            client = _lane_titled(timeline, name)
+            text = re.sub("^a (user|client)", name.replace("\\", r"\\"), text)
+        small = (evolve(s, events=tuple(moved(e, client) for e in s.events)) for s in step.small)
+        timeline.steps[number] = evolve(step, text=text, small=tuple(small))
+
+
+def _lane_titled(timeline: Timeline, title: str) -> str:
+    """Return the ID of a client's lane, which is added if it is new."""
+    found = (each for each in timeline.lanes.values() if each.title == title)
+    lane = next(found, Lane(f"client/{title}", title))
+    timeline.lanes[lane.identity] = lane
+    return lane.identity
+
+
+def _mark_loss(timeline: Timeline, lost: LostMessage) -> None:
+    """Mark the last response to the call as lost, or else add a line after its last step."""
+    lane = _lane_titled(timeline, lost.client) if lost.client else ""
+    numbers = range(lost.step, lost.start, -1) if lost.is_reply else ()
+    for number in numbers:
+        step = timeline.steps[number]
+        for index, small in reversed(list(enumerate(step.small))):
+            events = tuple(new for each in small.events for new in _without_reply(each, lane))
+            if events != small.events:
+                parts = (
+                    *step.small[:index],
+                    evolve(small, events=events),
+                    *step.small[index + 1 :],
+                )
+                timeline.steps[number] = evolve(step, small=parts)
+                return
+    text = f"{'reply to' if lost.is_reply else 'request of'} {lost.call}"
+    step = timeline.steps[lost.step]
+    arrow = Arrow(lane, lane, text, fate=Fate.LOST)
+    timeline.steps[lost.step] = evolve(step, lost_after=(*step.lost_after, arrow))
+
+
+def _without_reply(event: Event, client: str) -> Iterator[Event]:
+    """Yield the event, and lose its response if that goes to the client ("" is the test)."""
+
+    def is_caller(lane: str) -> bool:
+        return lane == client if client else is_outside_client(lane)
+
+    if isinstance(event, Note):
+        yield event
+    elif event.reply and is_caller(event.source):
+        yield evolve(event, reply="")
+        ends = event.target, event.source
+        yield Arrow(*ends, event.reply, fate=Fate.LOST, traffic=MessageKind.RESPONSE)
+    elif event.traffic is MessageKind.RESPONSE and is_caller(event.target):
+        yield evolve(event, fate=Fate.LOST, minor=False)
+    else:
+        yield event
