@@ -3,24 +3,20 @@
 from collections import Counter
 
 import pytest
-from attrs import evolve
 
 from tests.report.browser import layout_problems
 from tests.report.viewer import shipped_trace
-from wavetank import ControlPlaneConfig
 from wavetank.core.defects.bank import put_back
 from wavetank.core.traces.replay import defect_of
 from wavetank.model.network.messages import Network
 from wavetank.model.raft.group.rules import Drop
 from wavetank.report.timeline import Timeline
-from wavetank.report.viewer.session import empty_trace
-from wavetank.stateful import FullMachine
 
 pytestmark = pytest.mark.slow
 
 DRAWN_LOSSES = """() => {
   const texts = [];
-  const press = (key) => document.body.dispatchEvent(new KeyboardEvent("keydown", { key, bubbles: true }));
+  const press = (key) => document.dispatchEvent(new KeyboardEvent("keydown", { key }));
   const selected = () => document.querySelector("[aria-current=step]");
   const search = document.getElementById("search");
   search.value = "✕ lost";
@@ -31,7 +27,8 @@ DRAWN_LOSSES = """() => {
     if (!selected() || selected().dataset.step === previous) return texts;
     press("ArrowRight");
     for (const line of selected().querySelectorAll(".line.lost")) {
-      texts.push(line.querySelector(".label span").textContent + line.querySelector(".text").textContent);
+      const [ends, text] = line.querySelectorAll(".ends, .unseen, .text");
+      texts.push(ends.textContent + text.textContent);
     }
     press("ArrowLeft");
   }
@@ -70,11 +67,7 @@ def losses_of_the_model(trace, monkeypatch):
     return lost
 
 
-def drawn_raft_losses(tab):
-    return Counter(each for each in tab.evaluate(DRAWN_LOSSES) if ": Msg" in each)
-
-
-@pytest.mark.parametrize("prefix", ["raft-R13-", "raft-R3-leader", "full-R3-"])
+@pytest.mark.parametrize("prefix", ["raft-R13-", "raft-R3-leader", "etcd-E6-", "full-E6-"])
 def test_the_page_has_the_losses_of_the_model(opened, monkeypatch, prefix):
     trace = shipped_trace(prefix)
     expected = losses_of_the_model(trace, monkeypatch)
@@ -83,19 +76,7 @@ def test_the_page_has_the_losses_of_the_model(opened, monkeypatch, prefix):
     badges = tab.locator(".badge.loss").all_inner_texts()
     assert sum(int(each.split()[0]) for each in badges) == expected.total()
     assert layout_problems(tab) == []
-    assert drawn_raft_losses(tab) == expected
-
-
-def test_so_has_that_of_a_control_plane_with_a_dead_host(opened, monkeypatch, tank_simulation):
-    hosts = ControlPlaneConfig(hosts=3)
-    cluster = tank_simulation(machine=FullMachine, control_plane=hosts, check_model=False)
-    assert cluster.inject("crash_host", "cp3")
-    cluster.run_for(8)
-    run = cluster.current_run
-    trace = evolve(empty_trace("full", run.config), actions=tuple(run.actions))
-    expected = losses_of_the_model(trace, monkeypatch)
-    assert expected
-    assert drawn_raft_losses(opened(trace)) == expected
+    assert Counter(tab.evaluate(DRAWN_LOSSES)) == expected
 
 
 def test_an_open_step_shows_its_losses_without_being_expanded(opened):

@@ -10,8 +10,11 @@ pytestmark = pytest.mark.slow
 
 TEXTS_NOT_FOUND = """() => {
   const parts = ".say, .effect, .small, .label, .left-out, .violation";
-  const textOf = (part) => [...part.childNodes].filter((node) => !node.matches?.(".follow")).map((node) => node.textContent + (node.nextSibling?.matches?.("div, .follow") ? " " : "")).join("");
-  const texts = [...document.querySelectorAll(".row")].flatMap((row) => [...row.querySelectorAll(parts)].map((part) => [row.dataset.step, textOf(part)]));
+  const textOf = (part) => [...part.childNodes]
+    .filter((node) => !node.matches?.(".follow"))
+    .map((node) => (node.matches?.("div") ? " " : "") + node.textContent).join("");
+  const texts = [...document.querySelectorAll(".row")].flatMap((row) =>
+    [...row.querySelectorAll(parts)].map((part) => [row.dataset.step, textOf(part)]));
   const search = document.getElementById("search");
   const missing = texts.filter(([step, text]) => {
     search.value = text;
