@@ -60,7 +60,7 @@ def test_a_client_is_served(wavetank):
 
 WITHOUT_EXTRAS = """
 import sys
-extras = "h11 trustme cel distributed aetcd grpc cryptography kopf kubernetes time_machine wsproto"
+extras = "h11 trustme cel distributed aetcd grpc cryptography kopf kubernetes wsproto"
 sys.modules.update(dict.fromkeys(extras.split()))
 from wavetank.cli import main
 assert main(["completion", "bash"]) == 0  # imports every command

@@ -95,7 +95,7 @@ def test_the_reference_is_up_to_date():
 
 @pytest.mark.slow
 def test_every_name_can_be_imported_without_the_extras():
-    extras = "h11 trustme wsproto cryptography kopf kubernetes time_machine cel distributed aetcd"
+    extras = "h11 trustme wsproto cryptography kopf kubernetes cel distributed aetcd"
     message = run_python(
         f"import sys; sys.modules.update(dict.fromkeys({extras.split()}))\n"
         "from wavetank import *\n"

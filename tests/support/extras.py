@@ -12,6 +12,7 @@ PACKAGES_OF_EXTRAS = frozenset(
         "cloudpickle",
         "cryptography",
         "distributed",
+        "freezegun",
         "google",
         "grimp",
         "grpc",
@@ -25,7 +26,6 @@ PACKAGES_OF_EXTRAS = frozenset(
         "mkdocs",
         "mypy",
         "playwright",
-        "time_machine",
         "trustme",
         "wsproto",
     ]

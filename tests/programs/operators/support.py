@@ -9,7 +9,6 @@ from attrs import evolve
 from tests.support.paths import ROOT
 
 pytest.importorskip("h11", reason="pip install h11")
-pytest.importorskip("time_machine", reason="pip install time-machine")
 
 from wavetank.programs.operators.hunt import OperatorHunt
 from wavetank.programs.operators.installation import load_operator_cluster

@@ -8,7 +8,6 @@ import pytest
 from tests.support.paths import ROOT
 
 pytest.importorskip("h11", reason="pip install h11")
-pytest.importorskip("time_machine", reason="pip install time-machine")
 
 from tests.programs.operators.support import WITH_PODS, small_cluster, write_fault
 from wavetank.core.errors import BadInput

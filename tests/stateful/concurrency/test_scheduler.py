@@ -1,5 +1,6 @@
 """Client code runs as people write it. Plain tests show the schedule without an interruption."""
 
+import os
 import queue
 import random
 import sys
@@ -59,7 +60,6 @@ def test_time_is_simulated_in_fractions(base):
             return round(time.monotonic() - began, 3)
 
         start = self.state.clock
-        assert time.time() == start
         return self.concurrently(partial(measure, 0.1), partial(measure, 0.35)), start
 
     machine = machine_of(go, base)()
@@ -85,16 +85,17 @@ def test_a_wait_ends_when_its_condition_holds():
     def go(self):
         etcd = self.etcd_client()
         watch = etcd.watch("a")
+        start = time.time()
 
         def write():
             time.sleep(0.25)
             etcd.put("a", "1")
 
         def follow():
-            return len(watch.poll(timeout=9.5).events), time.time()
+            return len(watch.poll(timeout=9.5).events), time.time() - start
 
         def wait():
-            return self.run_until(lambda state: state.clock >= 3, within=60), time.time()
+            return self.run_until(lambda state: state.clock >= 3, within=60), time.time() - start
 
         return self.concurrently(follow, wait, write)
 
@@ -123,10 +124,10 @@ def test_a_background_function_ends_with_its_client_or_when_cancelled():
         def count(key):
             try:
                 while True:
-                    self.etcd_client().put(key, str(int(time.time())))
+                    self.etcd_client().put(key, str(self.state.clock))
                     time.sleep(1)
             finally:
-                self.etcd_client().put(f"{key} ended", str(int(time.time())))
+                self.etcd_client().put(f"{key} ended", str(self.state.clock))
 
         def client():
             first = self.in_background(partial(count, "a"))
@@ -266,12 +267,11 @@ def start_thread():
     threading.Thread(target=print).start()
 
 
-def wait_on_lock():
-    with (lock := threading.Lock()), lock:
-        pass
+def wait_on_pipe():
+    os.read(os.pipe()[0], 1)
 
 
-@pytest.mark.parametrize("block", [wait_on_event, wait_on_queue, start_thread, wait_on_lock])
+@pytest.mark.parametrize("block", [wait_on_event, wait_on_queue, start_thread, wait_on_pipe])
 def test_blocking_is_an_error_that_names_the_line(block, monkeypatch):
     def go(self):
         def client():
@@ -369,35 +369,3 @@ def test_only_a_procedure_has_clients():
 
     with pytest.raises(BadInput, match="concurrently: call it in a @procedure"):
         run_test(Ruled)
-
-
-def concurrently(*functions):
-    return [each() for each in functions]
-
-
-class Pool:
-    def concurrently(self, *functions):
-        return [each() for each in functions]
-
-
-def by_a_function():
-    assert concurrently(time.time)[0] > 1e9
-
-
-def by_a_method():
-    assert Pool().concurrently(time.time)[0] > 1e9
-
-
-def by_a_string():
-    assert {"concurrently": time.time()}["concurrently"] > 1e9
-
-
-@pytest.mark.parametrize("read_clock", [by_a_function, by_a_method, by_a_string])
-def test_another_use_of_the_name_leaves_a_procedure_the_real_clock(read_clock):
-    class Stamped(Etcd):
-        @procedure
-        def stamp(self):
-            read_clock()
-            self.run_for(1)
-
-    run_test(Stamped)

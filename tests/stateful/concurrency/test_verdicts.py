@@ -159,15 +159,6 @@ def test_a_client_whose_code_never_runs_is_an_error(function):
         machine.go()
 
 
-def test_an_attribute_with_that_name_leaves_the_time_real():
-    def go(self):
-        return self.concurrently, time.time()
-
-    machine = machine_of(go)()
-    machine.concurrently = 2
-    assert machine.go()[1] > 1e9
-
-
 def test_a_pass_claims_no_built_in_invariants_for_the_schedules():
     def go(self):
         self.concurrently(self.increment, pause=0)

@@ -1,8 +1,8 @@
-"""A procedure may be written like a script: with exits, results, handlers and real time."""
+"""A procedure may be written like a script: with exits, results, handlers and loops."""
 
+import secrets
 import sys
 import time
-import uuid
 from contextlib import suppress
 from time import sleep
 
@@ -25,7 +25,6 @@ def machine_with(base, monkeypatch):
     monkeypatch.setattr("wavetank.stateful.execution.endless_loops.MAX_REPEATS", 20)
     monkeypatch.setattr("wavetank.stateful.execution.endless_loops.MAX_READS", 200)
     monkeypatch.setattr("wavetank.stateful.execution.endless_loops.MAX_BOUNDED_READS", 2000)
-    monkeypatch.setattr("wavetank.stateful.execution.rule_run.PLAIN_TEST_SLEEP_SECONDS", 1)
 
     def make(steps, **options):
         class Shop(base):
@@ -44,7 +43,7 @@ def machine_with(base, monkeypatch):
 def test_a_random_name_is_reported_and_never_counted_as_all(machine_with):
     def steps(self):
         self.kubectl.cordon("n1")
-        self.kubectl.add_node(f"pool-{uuid.uuid4().hex[:6]}")
+        self.kubectl.add_node(f"pool-{secrets.token_hex(3)}")
 
     with pytest.warns(WeakPassWarning, match=r"not repeat itself.*call 2 was kubectl.add_node\("):
         summary = run_test(machine_with(steps, lost_replies=True))
@@ -94,42 +93,6 @@ def test_calls_may_depend_on_arguments_draws_and_injections(machine_with):
     assert "repeat itself" not in run_test(machine, examples=3, stateful_step_count=5)
 
 
-def test_a_real_sleep_warns_and_does_not_take_its_time(machine_with):
-    def steps(self):
-        self.kubectl.cordon("n1")
-        sleep(3600)
-
-    original = sleep
-    with pytest.warns(WeakPassWarning, match=r"sleep\(3600\).*run_for"):
-        run_test(machine_with(steps))
-    assert time.sleep is sleep is original
-
-
-def test_a_failure_after_a_real_sleep_names_run_for(machine_with):
-    def steps(self):
-        self.kubectl.scale("web", 4)
-        time.sleep(60)
-        assert self.serving() == 4
-
-    assert "run_for" in section(counterexample(machine_with(steps)))
-
-
-def test_a_timeout_on_the_real_clock_warns(machine_with):
-    def steps(self):
-        deadline = time.monotonic() + 3600
-        for _ in range(12):
-            assert time.monotonic() < deadline
-            self.run_for(1)
-
-    with pytest.warns(WeakPassWarning, match="polls the real clock.*self.state.clock"):
-        run_test(machine_with(steps))
-
-
-def poll_with_sleep(self):
-    while self.serving() < 4:
-        time.sleep(1)
-
-
 def poll_without_waiting(self):
     while self.serving() < 4:
         pass
@@ -147,11 +110,9 @@ def poll_in_a_handler(self):
             sleep(1)
 
 
-@pytest.mark.parametrize(
-    "steps", [poll_with_sleep, poll_without_waiting, poll_the_clock, poll_in_a_handler]
-)
-def test_a_loop_in_real_time_ends(machine_with, tank_simulation, steps):
-    with pytest.raises(AssertionError, match=r"never finishes.*run_for"):
+@pytest.mark.parametrize("steps", [poll_without_waiting, poll_the_clock, poll_in_a_handler])
+def test_an_endless_loop_ends(machine_with, tank_simulation, steps):
+    with pytest.raises(AssertionError, match=r"never finishes.*(run_for|made this call)"):
         tank_simulation(machine=machine_with(steps)).script()
 
 
@@ -265,17 +226,6 @@ def test_a_plain_test_gets_a_successful_exit_only_where_it_expects_one(
     except SystemExit as request:
         status = request.code
     assert status == 0
-
-
-def test_a_short_real_sleep_takes_its_time(machine_with, tank_simulation, monkeypatch):
-    monkeypatch.setattr("wavetank.stateful.execution.rule_run.FULL_SLEEP_SECONDS", 0)
-
-    def steps(_):
-        began = time.monotonic()
-        time.sleep(0.05)
-        return time.monotonic() - began
-
-    assert tank_simulation(machine=machine_with(steps)).script() >= 0.05
 
 
 def test_a_call_that_changes_nothing_does_not_hide_the_failed_one(machine_with):

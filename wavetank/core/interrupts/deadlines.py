@@ -46,10 +46,11 @@ class SystemClock:
 
     def __init__(self) -> None:
         self._continuations = 0
+        self._monotonic = time.monotonic  # freezegun replaces only the variables of modules
 
     def now(self) -> float:
         """Return the monotonic time in seconds."""
-        return time.monotonic()
+        return self._monotonic()
 
     def set_alarm(self, delay: float, period: float = 0.0) -> tuple[float, float]:
         """Send ``SIGALRM`` after ``delay`` seconds, or never for 0; return the previous setting."""

@@ -19,7 +19,6 @@ from time import sleep
 from typing import Any
 
 from wavetank.core.errors import BadInput
-from wavetank.core.modules.extras import require_package
 from wavetank.core.platforms import require_posix
 from wavetank.core.processes.forking import fork_child
 from wavetank.model.assembled.served import INITIAL_CLOCK_TIME
@@ -74,7 +73,6 @@ class ForkServer:
         path = program.path
         if path is not None and not path.is_file():
             raise BadInput(f"{program.name}: no such file; expected a Python file or a module")
-        require_package("--operator", "time_machine")
         require_posix("--operator")
         if is_isolation_required() and not _has_seccomp():
             raise isolation_error(

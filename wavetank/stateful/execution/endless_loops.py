@@ -27,15 +27,12 @@ MAX_DISTINCT_CALLS = 500
 """Most calls that count as progress. A loop that deletes pods has a new target each time."""
 
 MAX_READS = 20_000
-"""Most reads of ``self.state`` or of the real clock between two calls, in a ``while`` loop."""
+"""Most reads of ``self.state`` or of the clock between two calls, in a ``while`` loop."""
 
 MAX_BOUNDED_READS = 500_000
 """That limit in any other loop, which usually computes something and ends."""
 
-MIN_CLOCK_POLLS = 10
-"""A line that reads the real clock less often is taken to log it."""
-
-USE_SIMULATED_TIME = "the cluster moves on only in a wait such as self.run_for(seconds)"
+_ONLY_WAITS_TAKE_TIME = "time passes only in a wait such as time.sleep or self.run_for"
 
 
 class LoopDetector:
@@ -47,33 +44,20 @@ class LoopDetector:
         self._repeats: Counter[CallSite] = Counter()
         self._progress_at = 0
         self._reads = 0
-        self._sleeps_by_second: Counter[int] = Counter()
-        self._clock_reads: Counter[CallSite] = Counter()
 
-    def note_read(self, caller: FrameType, runner: FrameType) -> str:
-        """Count a read of the state or of the real clock. Return why it is one too many, or ""."""
+    def note_read(self, caller: FrameType, runner: FrameType | None) -> str:
+        """Count a read of the state or of the clock. Return why it is one too many, or ""."""
         self._reads += 1
         stack = (frame for frame, _ in walk_stack(caller))
         frames = takewhile(lambda frame: frame is not runner, stack)
         is_polling = self._reads % MAX_READS == 0 and is_in_while_loop(frames)
         if is_polling or self._reads > MAX_BOUNDED_READS:
-            return f"it polls without waiting; {USE_SIMULATED_TIME}"
+            return f"it polls without waiting; {_ONLY_WAITS_TAKE_TIME}"
         return ""
 
-    def note_client_call(self) -> None:
-        """Record a call of a client. Their scheduler decides whether they make progress."""
+    def note_progress(self) -> None:
+        """Begin to count the reads again."""
         self._reads = 0
-
-    def note_sleep(self, clock: int) -> str:
-        """Count a real sleep. Return why it is one too many, or ""."""
-        self._sleeps_by_second[clock] += 1
-        is_endless = self._sleeps_by_second[clock] > MAX_REPEATS
-        return "it polls with time.sleep instead of self.run_for" if is_endless else ""
-
-    def is_polling_clock(self, site: CallSite) -> bool:
-        """Count a read of the real clock. Return whether this one shows that its line polls."""
-        self._clock_reads[site] += 1
-        return self._clock_reads[site] == MIN_CLOCK_POLLS
 
     def note_call(self, name: CallName, site: CallSite, clock: int) -> str:
         """Count a call with targets such as ``n1``. Return why it is one too many, or ""."""

@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING, Any, NoReturn
 from wavetank.core.errors import BadInput
 from wavetank.model.api.condition_status import ConditionTruthError
 from wavetank.stateful.claims.own_invariants import invariant_that_raised
-from wavetank.stateful.execution.concurrency.blocking import BlockedClient
 from wavetank.stateful.execution.scripts import InvalidScript, RuleLog, is_test_failure
+from wavetank.stateful.runtime.callers import NotSimulated
 from wavetank.stateful.user_code.call_sites import describe_error
 
 if TYPE_CHECKING:
@@ -44,7 +44,7 @@ class RuleErrors:
         After a fault, a call may get an argument that no user has written, as a member 0.
         """
         is_spoilt = isinstance(error, BadInput) and bool(self._log.injected)
-        if isinstance(error, BlockedClient | ConditionTruthError):
+        if isinstance(error, NotSimulated | ConditionTruthError):
             return False
         return (is_test_failure(error) or is_spoilt) and not self.is_violation(error)
 

@@ -172,6 +172,14 @@ class SimulatedTime:
         else:
             self.step_until(lambda: False, self.after(seconds))
 
+    def sleep(self, seconds: float) -> None:
+        """Like ``run_for``. In a model without time, only the clock of the user's code moves."""
+        __tracebackhide__ = True
+        if self._schedule or self.raft_schedule:
+            self.run_for(seconds)
+        else:
+            self._last_deadline = self.after(seconds)
+
     def run_until(
         self, condition: Callable[[], object], deadline: float, *, is_users: bool = False
     ) -> bool:

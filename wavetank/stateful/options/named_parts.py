@@ -27,7 +27,6 @@ from wavetank.stateful.user_code.side_effects import SharedState
 if TYPE_CHECKING:
     from wavetank.stateful.base import MachineClass
 
-_calls_clients: WeakKeyDictionary[MachineClass, bool] = WeakKeyDictionary()
 _names: WeakKeyDictionary[type[Any], frozenset[str]] = WeakKeyDictionary()
 
 
@@ -54,17 +53,6 @@ def names_clients(machine: MachineClass) -> bool:
     method = getattr(machine, "concurrently", None)
     is_built_in = getattr(method, "__module__", "").startswith("wavetank.")
     return is_built_in and "concurrently" in names_in_code(machine)
-
-
-def calls_clients(machine: MachineClass) -> bool:
-    """Like :func:`names_clients`, unless the name may be a mere string, or a helper of the user's.
-
-    Such a test must keep the real clock and real randomness.
-    """
-    if machine not in _calls_clients and names_clients(machine):
-        code = SharedState(machine, getattr(machine, PLAIN_TEST_ATTRIBUTE, ()))
-        _calls_clients[machine] = "concurrently" in code.attributes - code.defined - code.keywords
-    return _calls_clients.get(machine, False)
 
 
 def with_parts(

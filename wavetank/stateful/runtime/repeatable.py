@@ -1,4 +1,4 @@
-"""Gives each run of a procedure with clients the same jitter and the same unique names."""
+"""Gives each run of a procedure the same jitter and the same unique names."""
 
 from __future__ import annotations
 

@@ -5,5 +5,5 @@ one process for each start of the operator. That process has simulated time, det
 and no network. It exchanges bytes with the simulator through a pipe, and only one of the two runs
 at any moment.
 
-These modules import only the standard library, time-machine and each other.
+These modules import only the standard library, ``core/interception`` and each other.
 """

@@ -6,29 +6,40 @@ import asyncio
 import os
 import random
 import sys
-import time
 from collections.abc import Callable, Iterable
-from importlib import import_module
+from types import FrameType
 from typing import Any
 
+from wavetank.core.interception.clocks import patch_clocks
+from wavetank.core.interception.patches import Patches
 from wavetank.programs.operators.sandbox.libraries import is_importing_library
 from wavetank.programs.operators.sandbox.scheduler import Scheduler
 
 
-def install_clocks(scheduler: Scheduler, begins: float) -> None:
+class _OperatorClock:
+    """The scheduler's time, whose second 0 is the date ``begins``."""
+
+    def __init__(self, scheduler: Scheduler, begins: float) -> None:
+        self._scheduler = scheduler
+        self._begins = begins
+
+    def wall(self, caller: FrameType) -> float:
+        return self._begins + self._scheduler.now
+
+    def monotonic(self, caller: FrameType) -> float:
+        return self._scheduler.now
+
+    def sleep(self, seconds: float, caller: FrameType) -> None:
+        self._scheduler.wait(lambda: False, seconds)
+
+
+def install_clocks(patches: Patches, scheduler: Scheduler, begins: float) -> None:
     """Make the clocks and ``time.sleep`` follow simulated time, which starts at ``begins``."""
+    clock = _OperatorClock(scheduler, begins)
     modules: dict[str, Any] = sys.modules
     modules["pytest"] = None  # time-machine would import it
-    clock = import_module("time_machine").travel(begins, tick=False).start()
+    patch_clocks(patches, lambda caller: clock)
     del modules["pytest"]
-    scheduler.on_time = lambda now: clock.move_to(begins + now)
-
-    def sleep(seconds: float) -> None:
-        scheduler.wait(lambda: False, seconds)
-
-    vars(time).update(
-        sleep=sleep, monotonic=lambda: scheduler.now, monotonic_ns=lambda: int(scheduler.now * 1e9)
-    )
 
 
 _real_as_completed = asyncio.as_completed

@@ -12,13 +12,14 @@ from __future__ import annotations
 import os
 import resource
 import time
-from _thread import allocate_lock
+from _thread import allocate_lock, get_ident
 from collections import Counter
 from collections.abc import Callable
 from itertools import count
 from math import inf
 from typing import Any, NoReturn
 
+from wavetank.core.interception.locks import acquire_really
 from wavetank.programs.operators.sandbox.channel import PipeChannel
 from wavetank.programs.operators.sandbox.connection import BufferedConnection
 
@@ -60,7 +61,7 @@ class WaitingThread:
 
     def __init__(self, is_ready: Callable[[], object], deadline: float = inf) -> None:
         self.is_ready, self.deadline, self.gate = is_ready, deadline, allocate_lock()
-        self.gate.acquire()
+        acquire_really(self.gate)
         self.extra_turns = 0
 
 
@@ -85,7 +86,6 @@ class Scheduler:
     """The clock, the waiting threads and the connections of the operator's process.
 
     - ``now``: seconds since the start of the run.
-    - ``on_time``: called with the new time whenever the clock advances.
     - ``before_sync``: called before each message to the simulator.
     - ``has_mocks``: whether the simulator, which knows the mocks, decides on other addresses.
     - ``skips_tls``: whether HTTPS works, because its connections carry plain HTTP.
@@ -94,7 +94,6 @@ class Scheduler:
     def __init__(self, channel: PipeChannel) -> None:
         self.now = 0.0
         self.has_mocks = self.skips_tls = False
-        self.on_time: Callable[[float], None] = lambda now: None
         self.before_sync: Callable[[], None] = lambda: None
         self.connections: dict[int, Connection] = {}
         self._channel, self.is_started = channel, False
@@ -123,6 +122,10 @@ class Scheduler:
 
     # -- Threads ----------------------------------------------------------------------------------
 
+    def current_thread(self) -> int:
+        """Return the identifier of the calling thread. All threads are simulated."""
+        return get_ident()
+
     def wait(self, is_ready: Callable[[], object], timeout: float | None = None) -> bool:
         """Let others run until ``is_ready()`` or the timeout. Return whether it is ready."""
         self.require_started()
@@ -133,7 +136,7 @@ class Scheduler:
             WaitingThread(is_ready, inf if timeout is None else self.now + timeout)
         )
         self.hand_over()
-        waiter.gate.acquire()
+        acquire_really(waiter.gate)
         return bool(is_ready())
 
     def enqueue(self, waiter: WaitingThread) -> WaitingThread:
@@ -171,7 +174,6 @@ class Scheduler:
             self.now, self._turns = now, 0
             self._retries.clear()
             self._first_logged.clear()
-            self.on_time(now)
 
     # -- The simulator ----------------------------------------------------------------------------
 

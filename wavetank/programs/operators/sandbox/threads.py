@@ -1,7 +1,7 @@
 """Puts ``threading`` and ``queue`` under the control of the :class:`Scheduler`.
 
 Conditions, events, semaphores, queues and thread pools are all built on locks, so it is enough to
-replace the lock and the start and end of a thread.
+patch the locks and the start and end of a thread.
 """
 
 from __future__ import annotations
@@ -11,44 +11,14 @@ import threading
 from typing import Any
 from weakref import WeakSet
 
+from wavetank.core.interception.locks import acquire_really, patch_locks
+from wavetank.core.interception.patches import Patches
 from wavetank.programs.operators.sandbox.scheduler import Scheduler
 
 
-def install_threads(scheduler: Scheduler) -> None:
-    """Patch this process. Libraries that keep references to locks must be imported afterwards."""
-
-    class Lock:
-        """A ``threading.Lock`` that waits in the scheduler."""
-
-        def __init__(self) -> None:
-            self._is_locked = False
-
-        def acquire(self, blocking: bool = True, timeout: float = -1) -> bool:
-            limit = None if timeout < 0 else timeout
-            if self._is_locked and not (blocking and scheduler.wait(self._is_free, limit)):
-                return False
-            self._is_locked = True
-            return True
-
-        __enter__ = acquire
-
-        def release(self) -> None:
-            if not self._is_locked:
-                raise RuntimeError("release unlocked lock")
-            self._is_locked = False
-
-        def __exit__(self, *_: Any) -> None:
-            self.release()
-
-        def locked(self) -> bool:
-            return self._is_locked
-
-        def _is_free(self) -> bool:
-            return not self._is_locked
-
-        def _at_fork_reinit(self) -> None:
-            self._is_locked = False
-
+def install_threads(patches: Patches, scheduler: Scheduler) -> None:
+    """Patch this process."""
+    patch_locks(patches, scheduler)
     real_start = threading.Thread.start
     running: WeakSet[threading.Thread] = WeakSet([threading.current_thread()])
 
@@ -59,7 +29,7 @@ def install_threads(scheduler: Scheduler) -> None:
         run, waiter = thread._bootstrap_inner, scheduler.enqueue_new()
 
         def run_in_turn() -> None:
-            waiter.gate.acquire()
+            acquire_really(waiter.gate)
             try:
                 run()
             finally:
@@ -76,9 +46,6 @@ def install_threads(scheduler: Scheduler) -> None:
         scheduler.wait(lambda: thread not in running, timeout)
 
     patched: Any = threading
-    patched.Lock = patched._allocate_lock = Lock
-    patched._CRLock = None
     patched.Thread.start, patched.Thread.join = start, join
     patched.Thread.is_alive = lambda thread: thread in running
-    vars(queue).update(SimpleQueue=vars(queue)["_PySimpleQueue"], time=lambda: scheduler.now)
-    patched._time = lambda: scheduler.now
+    vars(queue).update(SimpleQueue=vars(queue)["_PySimpleQueue"])

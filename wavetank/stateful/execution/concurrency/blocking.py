@@ -1,7 +1,7 @@
 """Ends a client that blocks the one thread on which all clients run.
 
 Most primitives of ``threading`` and ``queue`` wait on a ``Condition``, which first allocates a
-lock. That gives them away at once. A plain lock, or a loop without a call, is noticed by a timer.
+lock. That gives them away at once. A real thread's lock, or a loop without a call, is noticed by a timer.
 """
 
 from __future__ import annotations
@@ -16,8 +16,8 @@ from pathlib import Path
 from traceback import walk_stack
 from typing import NoReturn
 
-from wavetank.core.errors import BadInput
 from wavetank.core.interrupts.deadlines import timer
+from wavetank.stateful.runtime.callers import NotSimulated
 from wavetank.stateful.user_code.call_sites import SourceLine
 
 TICK_SECONDS = 0.25
@@ -37,10 +37,6 @@ _WAIT_INSTEAD = (
     "all clients share one thread; wait with time.sleep(seconds) or "
     "self.run_until(condition, within=seconds)"
 )
-
-
-class BlockedClient(BadInput):
-    """A mistake in a client's code, which is no race."""
 
 
 class BlockingGuard:
@@ -104,7 +100,7 @@ class BlockingGuard:
         if used < BLOCKED_CPU_SHARE * TICK_SECONDS:
             self._blocked_seconds += TICK_SECONDS
             if self._blocked_seconds >= MAX_BLOCKED_SECONDS:
-                self._reject(f"blocks in real time, as on a threading.Lock, but {_WAIT_INSTEAD}")
+                self._reject(f"blocks in real time, as on a pipe, but {_WAIT_INSTEAD}")
         elif self._busy_seconds >= MAX_BUSY_SECONDS:
             self._reject(f"loops without a call or a wait, but {_WAIT_INSTEAD}")
 
@@ -122,4 +118,4 @@ class BlockingGuard:
             if package not in sys.stdlib_module_names and package != "wavetank":
                 lines.append(SourceLine(frame.f_code.co_filename, number))
         where = f"{Path(lines[0].file).name}:{lines[0].number}: " if lines else ""
-        self._stop(BlockedClient(f"{where}a client {problem}"))
+        self._stop(NotSimulated(f"{where}a client {problem}"))

@@ -161,7 +161,16 @@ class Scheduler:
                 execution.time.step_until(self._have_all_woken, execution.time.now)
             if ready := self._ready():
                 return min(ready, key=lambda each: each.is_overtaken)
-            execution.time.step_until(self._has_one_woken, self._next_stop())
+            if (stop := self._next_stop()) == inf:
+                self._stop_in_deadlock()
+            execution.time.step_until(self._has_one_woken, stop)
+
+    def _stop_in_deadlock(self) -> None:
+        """End a run in which each task waits for another."""
+        __tracebackhide__ = True
+        clients = sorted((e for e in self._queue if not e.is_background), key=lambda e: e.client)
+        waits = (f"{each.name} blocks forever{each.describe_line()}" for each in clients)
+        raise AssertionError(f"it never finishes: {', and '.join(waits)}")
 
     def _unpaused(self) -> list[Task]:
         return [each for each in self._queue if not self.pauses.is_paused(each.client)]
@@ -226,6 +235,17 @@ class Scheduler:
         if not wait.is_met and task in self._calls:
             self.pauses.note_timeout(self._calls[task])
         return wait.is_met
+
+    def block(self, is_ready: Callable[[], object], seconds: float) -> bool:
+        """Wait for another task, as on a lock. That is no call. Return whether it is ready."""
+        __tracebackhide__ = True
+        task = self._task
+        time = self._execution.time
+        deadline = inf if seconds == inf else time.after(seconds)
+        while not is_ready() and time.now < deadline:
+            self._move_to_end(task)
+            self._suspend(Wait(deadline, is_ready, -inf))
+        return bool(is_ready())
 
     def _suspend(self, wait: Wait | None = None) -> None:
         __tracebackhide__ = True

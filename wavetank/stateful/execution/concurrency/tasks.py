@@ -16,10 +16,11 @@ from attrs import define
 from wavetank.core.errors import BadInput
 from wavetank.stateful.execution.unwinding import Unwind
 from wavetank.stateful.hypothesis_api.overhead import call_in_large_stack_chunk
+from wavetank.stateful.runtime.callers import users_line
 from wavetank.stateful.user_code.call_sites import SourceLine
 
 CALLS_USERS_FUNCTIONS = True
-"""Makes ``runtime/real_time.py`` simulate a client such as ``partial(time.sleep, 5)``."""
+"""Gives a client such as ``partial(time.sleep, 5)`` the simulated clock."""
 
 
 @define
@@ -117,6 +118,12 @@ class Task:
     def present_frames(self, caller: FrameType) -> list[FrameType]:
         """Return its frames where it is suspended, or down to ``caller`` if it is running."""
         return self.frames(self._greenlet.gr_frame or caller)
+
+    def describe_line(self) -> str:
+        """Return where it is suspended, such as `` at test_lock.py:12``, or ""."""
+        frame = self._greenlet.gr_frame
+        line = "" if frame is None else users_line(frame).removesuffix(": ")
+        return line and f" at {line}"
 
     def resume(self) -> None:
         """Run it until it suspends itself or ends. Its exception is raised here."""

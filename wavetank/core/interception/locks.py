@@ -1,0 +1,151 @@
+"""Makes a thread that needs a ``Lock`` or an ``RLock`` wait in a simulator's scheduler.
+
+The locks stay the real ones, so real threads can share them with simulated ones. The patches record
+which simulated thread holds each lock, and acquire it only when no other does. Conditions, events,
+semaphores and queues are all built on locks.
+"""
+
+from __future__ import annotations
+
+import threading
+from _thread import LockType, RLock
+from collections.abc import Callable
+from typing import Any, NamedTuple, Protocol
+from weakref import WeakKeyDictionary
+
+from wavetank.core.interception.patches import Patches
+
+acquire_really = LockType.acquire
+"""Acquires a ``Lock`` without the scheduler."""
+
+_CONDITION_METHODS = ("acquire", "release", "_is_owned", "_release_save", "_acquire_restore")
+
+
+class Threads(Protocol):
+    """The scheduler of the simulated threads."""
+
+    def current_thread(self) -> object | None:
+        """Return the simulated thread of the caller, or None if a real thread calls."""
+
+    def wait(self, is_ready: Callable[[], object], timeout: float | None = None) -> bool:
+        """Let others run until ``is_ready()`` or the timeout. Return whether it is ready."""
+
+
+class _Hold(NamedTuple):
+    """A ``thread`` has acquired a lock ``depth`` times."""
+
+    thread: object
+    depth: int
+
+
+def patch_locks(patches: Patches, threads: Threads) -> None:
+    """Patch all locks, also those that exist already."""
+    _patch_lock(patches, threads)
+    _patch_reentrant_lock(patches, threads)
+    forwarded = {name: _forwarded_to_lock(name) for name in _CONDITION_METHODS}
+    patches.set(threading.Condition, **forwarded)
+
+
+def _wait_for_lock(
+    threads: Threads, is_free: Callable[[], bool], blocking: bool, timeout: float
+) -> bool:
+    __tracebackhide__ = True
+    return is_free() or (blocking and threads.wait(is_free, None if timeout < 0 else timeout))
+
+
+def _patch_lock(patches: Patches, threads: Threads) -> None:
+    held: WeakKeyDictionary[LockType, object] = WeakKeyDictionary()
+    real_release = LockType.release
+
+    def acquire(lock: LockType, blocking: bool = True, timeout: float = -1) -> bool:
+        __tracebackhide__ = True
+        if (thread := threads.current_thread()) is None:
+            return acquire_really(lock, blocking, timeout)
+
+        def is_free() -> bool:
+            return not (lock.locked() and lock in held)
+
+        if not _wait_for_lock(threads, is_free, blocking, timeout):
+            return False
+        is_acquired = acquire_really(lock, blocking, timeout)  # a real thread may hold it
+        if is_acquired:
+            held[lock] = thread
+        return is_acquired
+
+    def release(lock: LockType, *_exception: object) -> None:
+        held.pop(lock, None)
+        real_release(lock)
+
+    patches.set(LockType, acquire=acquire, __enter__=acquire, release=release, __exit__=release)
+
+
+def _patch_reentrant_lock(patches: Patches, threads: Threads) -> None:
+    holds: WeakKeyDictionary[RLock, _Hold] = WeakKeyDictionary()
+    real = dict(vars(RLock))
+
+    def is_held_by_other(lock: RLock) -> bool:
+        return lock in holds and holds[lock].thread != threads.current_thread()
+
+    def acquire(lock: RLock, blocking: bool = True, timeout: float = -1) -> bool:
+        __tracebackhide__ = True
+        if (thread := threads.current_thread()) is None:
+            return bool(real["acquire"](lock, blocking, timeout))
+        if is_held_by_other(lock) and not _wait_for_lock(
+            threads, lambda: lock not in holds, blocking, timeout
+        ):
+            return False
+        is_acquired = bool(real["acquire"](lock, blocking, timeout))
+        if is_acquired:
+            holds[lock] = _Hold(thread, holds[lock].depth + 1 if lock in holds else 1)
+        return is_acquired
+
+    def release(lock: RLock, *_exception: object) -> None:
+        if is_held_by_other(lock):
+            raise RuntimeError("cannot release un-acquired lock")
+        if (hold := holds.pop(lock, None)) is not None and hold.depth > 1:
+            holds[lock] = _Hold(hold.thread, hold.depth - 1)
+        real["release"](lock)
+
+    def is_owned(lock: RLock) -> bool:
+        return real["_is_owned"](lock) and not is_held_by_other(lock)
+
+    def release_save(lock: RLock) -> int:
+        depth = 0
+        while is_owned(lock):
+            release(lock)
+            depth += 1
+        return depth
+
+    def acquire_restore(lock: RLock, saved: int | tuple[int, int]) -> None:
+        __tracebackhide__ = True
+        for _ in range(saved if isinstance(saved, int) else saved[0]):
+            acquire(lock)
+
+    def reset_after_fork(lock: RLock) -> None:
+        holds.pop(lock, None)
+        real["_at_fork_reinit"](lock)
+
+    patches.set(
+        RLock,
+        acquire=acquire,
+        __enter__=acquire,
+        release=release,
+        __exit__=release,
+        _is_owned=is_owned,
+        _release_save=release_save,
+        _acquire_restore=acquire_restore,
+        _at_fork_reinit=reset_after_fork,
+    )
+
+
+def _forwarded_to_lock(name: str) -> property:
+    """A ``Condition`` binds its lock's methods when it is created. Look them up at each use."""
+    fallback = vars(threading.Condition).get(name)
+
+    def read(condition: Any) -> Any:
+        return getattr(condition._lock, name, None) or fallback.__get__(condition)
+
+    def store(condition: Any, method: Any) -> None:
+        vars(condition)[name] = method
+
+    return property(read, store)

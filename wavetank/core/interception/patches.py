@@ -1,0 +1,109 @@
+"""Changes attributes, built-in types and built-in functions, and undoes the changes.
+
+Python has no API for the last two. As in time-machine, the change is made to CPython's own
+structures.
+"""
+
+from __future__ import annotations
+
+import ctypes
+import gc
+from collections.abc import Callable
+from contextlib import ExitStack
+from functools import partial
+from types import ModuleType
+from typing import Any
+
+_ABSENT = object()
+
+_IMMUTABLE_TYPE = 1 << 8
+"""``Py_TPFLAGS_IMMUTABLETYPE``."""
+
+_TRAMPOLINES = {0x1: "PyObject_CallObject", 0x4: "PyObject_CallObject", 0x8: "PyObject_CallOneArg"}
+"""For ``METH_VARARGS``, ``METH_NOARGS`` and ``METH_O``, a C function of that signature which calls
+its ``self`` with the arguments.
+"""
+
+_type_modified = ctypes.PYFUNCTYPE(None, ctypes.py_object)(("PyType_Modified", ctypes.pythonapi))
+_keep_forever = ctypes.PYFUNCTYPE(None, ctypes.py_object)(("Py_IncRef", ctypes.pythonapi))
+_new_function = ctypes.PYFUNCTYPE(ctypes.py_object, *[ctypes.c_void_p] * 3)(
+    ("PyCFunction_NewEx", ctypes.pythonapi)
+)
+
+
+class _MethodDefinition(ctypes.Structure):
+    """``PyMethodDef``."""
+
+    _fields_ = (
+        ("name", ctypes.c_void_p),
+        ("code", ctypes.c_void_p),
+        ("flags", ctypes.c_int),
+        ("doc", ctypes.c_void_p),
+    )
+
+
+class _Binding(ctypes.Structure):
+    """The first two fields of a ``PyCFunctionObject``."""
+
+    _fields_ = (("definition", ctypes.c_void_p), ("receiver", ctypes.c_void_p))
+
+
+class _Receiver(ModuleType):
+    """The ``self`` of a redirected function. As a module, it keeps the function's name."""
+
+
+class BuiltInFunction:
+    """A function of a module that is written in C. ``real`` is a copy, which no patch changes."""
+
+    def __init__(self, function: Callable[..., Any]) -> None:
+        self._slot = (_Binding * 1).from_address(id(function) + object.__basicsize__)
+        self._original = _Binding.from_buffer_copy(self._slot)
+        self.real = _new_function(self._original.definition, self._original.receiver, None)
+        original = _MethodDefinition.from_address(self._original.definition)
+        self._definition = _MethodDefinition.from_buffer_copy(original)
+        trampoline = getattr(ctypes.pythonapi, _TRAMPOLINES[original.flags])
+        self._definition.code = ctypes.cast(trampoline, ctypes.c_void_p)
+        self._receiver_class: Any = type("Receiver", (_Receiver,), {})
+        receiver = self._receiver_class(function.__module__)
+        _keep_forever(receiver)
+        self._redirected = _Binding(ctypes.addressof(self._definition), id(receiver))
+
+    def redirect(self, replacement: Callable[..., Any]) -> None:
+        """Make the function call the replacement. No other thread sees half of the change."""
+        self._receiver_class.__call__ = staticmethod(replacement)
+        self._slot[0] = self._redirected
+
+    def restore(self) -> None:
+        """Make it do its own work again."""
+        self._slot[0] = self._original
+
+
+class Patches(ExitStack):
+    """Undoes its changes when it is closed."""
+
+    def set(self, owner: Any, **values: Any) -> None:
+        """Set attributes of a module, a class, a built-in type or another object."""
+        for name, value in values.items():
+            self.callback(partial(_assign, owner, name, vars(owner).get(name, _ABSENT)))
+            _assign(owner, name, value)
+
+    def redirect(self, function: BuiltInFunction, replacement: Callable[..., Any]) -> None:
+        """Replace a built-in function under all its names."""
+        function.redirect(replacement)
+        self.callback(function.restore)
+
+
+def _assign(owner: Any, name: str, value: Any) -> None:
+    if isinstance(owner, type) and owner.__flags__ & _IMMUTABLE_TYPE:
+        (attributes,) = gc.get_referents(vars(owner))
+        previous = attributes.get(name)  # the type's caches refer to it without keeping it alive
+        if value is _ABSENT:
+            del attributes[name]
+        else:
+            attributes[name] = value
+        _type_modified(owner)
+        del previous
+    elif value is _ABSENT:
+        delattr(owner, name)
+    else:
+        setattr(owner, name, value)
