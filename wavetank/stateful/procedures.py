@@ -23,6 +23,9 @@ if TYPE_CHECKING:
 
 F = TypeVar("F", bound=Callable[..., Any])
 
+CALLS_USERS_FUNCTIONS = True
+"""Gives a procedure that an installed package defines the simulated clock."""
+
 _OPTION_NAMES = "restart_after, lost_replies, within and counts_delays"
 
 

@@ -4,7 +4,6 @@ import threading
 
 import pytest
 
-from tests.stateful.apps import cause_of
 from tests.stateful.concurrency.machines import failure_of, summary_of
 
 pytestmark = pytest.mark.slow
@@ -54,5 +53,5 @@ def test_a_deadlock_fails_with_its_lines():
             lambda: increment(first, second), lambda: increment(second, first), pause=0
         )
 
-    assert "client 2 blocks forever at test_locks.py:" in cause_of(failure_of(go))
+    assert "client 2 blocks forever at test_locks.py:" in " ".join(failure_of(go).evidence)
     assert not first.locked()

@@ -8,9 +8,10 @@ from __future__ import annotations
 
 import sys
 import time
+from _thread import get_ident
 from collections.abc import Callable
 from contextlib import ExitStack
-from typing import TYPE_CHECKING, Any, NoReturn
+from typing import TYPE_CHECKING, Any, NoReturn, Self
 
 from wavetank.core.interception.clocks import (
     MONOTONIC_CLOCKS,
@@ -33,7 +34,13 @@ class ForeignClockGuard(ExitStack):
         self._stop = stop
         self._reads = 0
         self._wrappers: list[object] = []
-        self._travels = len(sys.modules["time_machine"].traveller_stack)
+        self._travels = 0
+        self._thread = get_ident()
+
+    def __enter__(self) -> Self:
+        self._travels = len(sys.modules["time_machine"].traveller_stack)  # the last is wavetank's
+        self.look()
+        return self
 
     def look(self) -> None:
         """Wrap the clocks that have been replaced since the last look."""
@@ -60,7 +67,7 @@ class ForeignClockGuard(ExitStack):
                 is_driven = self._clock.now >= began + arguments[0]
             else:
                 is_driven = self._reads > reads or result in (began, self._clock.clock)
-            if not is_driven and is_called_by_user(caller):
+            if not is_driven and get_ident() == self._thread and is_called_by_user(caller):
                 self._stop(
                     NotSimulated(
                         f"{users_line(caller)}the procedure uses a clock that {culprit} controls, "

@@ -1,7 +1,7 @@
 """Ends a client that blocks the one thread on which all clients run.
 
 Most primitives of ``threading`` and ``queue`` wait on a ``Condition``, which first allocates a
-lock. That gives them away at once. A real thread's lock, or a loop without a call, is noticed by a timer.
+lock. That gives them away at once. A timer notices any other wait, and a loop without a call.
 """
 
 from __future__ import annotations
