@@ -63,8 +63,9 @@ def test_the_constructor_the_rules_and_the_invariants_share_the_clock():
 
         @rule()
         def nap(self):
-            time.sleep(2)
-            self.expected += 2
+            with self.unchecked():
+                time.sleep(2)
+                self.expected += 2
 
         @invariant()
         def is_on_time(self):
@@ -74,7 +75,7 @@ def test_the_constructor_the_rules_and_the_invariants_share_the_clock():
 
 
 def test_a_plain_test_sleeps_in_simulated_time_unless_it_serves(tank_simulation):
-    cluster = tank_simulation(machine=Kube)
+    cluster = tank_simulation()
     began = cluster.state.clock
     time.sleep(60)
     assert cluster.state.clock == began + 60
@@ -89,7 +90,7 @@ def test_a_plain_test_that_waits_for_the_clock_to_move_by_itself_ends(tank_simul
         while time.monotonic() < deadline:
             pass
 
-    tank_simulation(machine=Etcd)
+    tank_simulation()
     with pytest.raises(AssertionError, match="polls without waiting"):
         spin()
 
