@@ -149,7 +149,7 @@ def test_operator_that_deletes_unowned_objects_is_reported(tmp_path: Path) -> No
 
 @pytest.mark.slow
 def test_nondeterministic_operator_is_reported(tmp_path: Path) -> None:
-    real = MAKES_A_MAP.replace('"name"]}', '"name"], "labels": {"t": str(time.perf_counter_ns())}}')
+    real = MAKES_A_MAP.replace('"name"]}', '"name"], "labels": {"t": str(time.process_time_ns())}}')
     hunted = hunt_for_plain_operator(tmp_path, real).go(Budget(steps=1), 0)
     assert "not deterministic at request " in hunted.differs
 
