@@ -29,7 +29,9 @@ class Place:
     """A moment of the ``number``-th ``call`` of a rule, such as ``etcdctl.member_remove(3)``.
 
     ``second`` is the time for which the call has waited, if the place is ``DURING`` it.
-    ``BEFORE`` it, that is the length of a delay. ``pause`` is that of a client's pause.
+    ``BEFORE`` it, that is the length of a delay, the time for which a lost write may still arrive,
+    or the number of writes that a follower lacks. ``pause`` is the length of a pause, a cut-off or
+    a lag, or the time after which a call fails if its request or reply is lost.
     The call of a client has no arguments, as in ``etcd.put in client 2``.
     """
 
@@ -46,6 +48,11 @@ class Interruption(Enum):
     KILL = "kill"
     LOST_REPLY = "lost reply"
     LOST_REQUEST = "lost request"
+    LATE_WRITE = "late write"
+    """A request that was lost arrives, after its call has timed out."""
+    BROKEN_WATCH = "broken watch"
+    LAG = "lagging follower"
+    """The member that serves a read from its own store has yet to apply the last writes."""
     REPAIR = "early repair"
     """The faults that the search has injected end. Those of the user's own code stay."""
     DELAY = "delay"
@@ -56,11 +63,28 @@ class Interruption(Enum):
     """The other clients of ``concurrently`` go first. No time passes."""
     PAUSE = "pause"
     """A client does nothing, while the others go on and time passes."""
+    CUT_OFF = "cut off"
+    """A client goes on running, but nothing gets through between it and the servers."""
+    TURN = "turn"
+    """A task runs next, although another is first in the queue. That interrupts no client.
+
+    Its place has the task's name as ``call``, and the ``number`` of the scheduler's choice.
+    """
 
 
 DELAY_EVENTS = (Interruption.DELAY, Interruption.DELAYS)
 
-SCHEDULE_EVENTS = (Interruption.SWITCH, Interruption.PAUSE)
+ABSENCE_EVENTS = (Interruption.PAUSE, Interruption.CUT_OFF)
+
+SCHEDULE_EVENTS = (Interruption.SWITCH, *ABSENCE_EVENTS, Interruption.TURN)
+
+LOSS_EVENTS = (Interruption.LOST_REPLY, Interruption.LOST_REQUEST, Interruption.BROKEN_WATCH)
+
+MAX_LATE_SECONDS = 30
+"""The longest time after its timeout at which a write takes effect."""
+
+MAX_LAG_SECONDS = 0.1
+"""How long a healthy follower can lack a write: etcd's ``--heartbeat-interval``."""
 
 MAX_DELAY_SECONDS = 2
 """The longest time between two calls of a procedure."""
@@ -70,11 +94,16 @@ _SENTENCES = {
     Interruption.KILL: "the procedure is killed",
     Interruption.LOST_REPLY: "the reply is lost",
     Interruption.LOST_REQUEST: "the request is lost",
+    Interruption.LATE_WRITE: "the request that timed out arrives",
+    Interruption.BROKEN_WATCH: "the watch breaks",
+    Interruption.LAG: "the follower has yet to apply {writes}",
     Interruption.REPAIR: "the fault ends",
     Interruption.DELAY: "the procedure takes {} s",
     Interruption.DELAYS: "the procedure takes {} s between its calls",
     Interruption.SWITCH: "{client} is overtaken",
     Interruption.PAUSE: "{client} pauses for {pause} s",
+    Interruption.CUT_OFF: "{client} is cut off for {pause} s",
+    Interruption.TURN: "{call} goes next",
 }
 
 
@@ -90,12 +119,31 @@ class Injection:
     place: Place
     event: Action | Interruption
 
+    def describe_moment(self) -> str:
+        """Return the words that relate it to its call, such as ``before``."""
+        if self.event is Interruption.CUT_OFF and self.place.when is When.AFTER:
+            return "before the reply to"
+        return self.place.when.value
+
     def describe_event(self, client: str = "a client") -> str:
         """Return a sentence such as ``host cp2 loses power``."""
         if isinstance(self.event, Action):
             return self.event.sentence()
         pause = format_seconds(self.place.pause)
-        return _SENTENCES[self.event].format(self.place.second, client=client, pause=pause)
+        second = self.place.second
+        writes = "the last write" if second == 1 else f"the last {second} writes"
+        return _SENTENCES[self.event].format(
+            second, client=client, pause=pause, writes=writes, call=self.place.call
+        )
+
+    def describe_length(self) -> str:
+        """Return the end of a sentence about a timeout or a lag that has a length, or ""."""
+        if not self.place.pause:
+            return ""
+        seconds = format_seconds(self.place.pause)
+        if self.event is Interruption.LAG:
+            return f"; it stays behind for up to {seconds} s"
+        return f"; the call fails after {seconds} s" if self.event in LOSS_EVENTS else ""
 
 
 @frozen

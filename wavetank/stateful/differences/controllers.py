@@ -5,49 +5,27 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator
 
-from wavetank.model.api.batch import CronJob
-from wavetank.model.api.custom_resources import CustomResourceDefinition
-from wavetank.model.api.kinds import kinds_from_crd
+from wavetank.manifests.inventory.workloads import pod_selector_of
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
-from wavetank.model.api.node import Node
-from wavetank.model.api.pod import Pod, is_terminal
+from wavetank.model.api.pod import Pod
 from wavetank.model.api.selectors import matches
-from wavetank.model.api.workloads import Deployment
+from wavetank.model.cluster.hash_selectors import selects_by_hash
+from wavetank.model.controllers.new_replica_set import POD_TEMPLATE_HASH_LABEL
+from wavetank.model.grouping import group_pairs
 from wavetank.stateful.differences.history import RunHistory
 
 MAX_PODS_AT_ONCE = 130
 """The pods that a real controller creates or deletes in 5 s: a burst of 30, then 20 a second."""
 
-
-def recreations_beside_ended_pods(history: RunHistory) -> Iterator[str]:
-    """Yield a warning for each ``Recreate`` rollout of a Deployment that has a terminal pod."""
-    for old, new in history.updates(Deployment.kind):
-        if new.spec.strategy.type != "Recreate" or old.spec.template == new.spec.template:
-            continue
-        ended = filter(is_terminal, history.end.objects(Pod, new.metadata.namespace))
-        if any(matches(new.spec.selector, each.metadata.labels) for each in ended):
-            yield (
-                f"Deployment {key_of(new)} was recreated beside a pod that has ended; Kubernetes "
-                "may then miss the exit of the last old pod, and start the new ones minutes later"
-            )
-
-
-def changed_schedules(history: RunHistory) -> Iterator[str]:
-    """Yield a warning for each CronJob that got a new schedule."""
-    for old, new in history.updates(CronJob.kind):
-        if old.spec.schedule != new.spec.schedule:
-            yield (
-                f"the new schedule of CronJob {key_of(new)} took effect at once; Kubernetes starts "
-                "no missed run before that schedule next fires"
-            )
+_POD_OWNER_KINDS = ("ReplicaSet", "ReplicationController", "StatefulSet", "DaemonSet", "Job")
 
 
 def bursts_of_pods(history: RunHistory) -> Iterator[str]:
-    """Yield a warning if one controller created or deleted too many pods in one second."""
+    """Yield a cause if one built-in controller created or deleted too many pods in one second."""
     bursts: defaultdict[tuple[object, ...], set[str]] = defaultdict(set)
     for old, new in history.writes(Pod.kind):
         meta = new.metadata
-        if owner := controller_of(new):
+        if (owner := controller_of(new)) and owner.kind in _POD_OWNER_KINDS:
             if old is None:
                 bursts["created", owner.kind, meta.creation_timestamp].add(meta.uid)
             elif is_deleting(new) and not is_deleting(old):
@@ -59,46 +37,42 @@ def bursts_of_pods(history: RunHistory) -> Iterator[str]:
         )
 
 
-def raised_allocatables(history: RunHistory) -> Iterator[str]:
-    """Yield a warning for each raised resource of a Node, apart from extended resources."""
-    for old, new in history.updates(Node.kind):
-        for name, amount in new.status.allocatable.items():
-            if "/" not in name and amount > old.status.allocatable.get(name, amount):
-                yield (
-                    f"a write raised the allocatable {name} of node {key_of(new)}; a real kubelet "
-                    "resets it, so add or replace a node instead"
-                )
+def colliding_names(history: RunHistory) -> Iterator[str]:
+    """Yield a cause for each object that meets a hash or a name which only the model repeats."""
+    yield from _shared_hashes(history)
+    yield from _taken_names(history)
 
 
-def uncollected_orphans(history: RunHistory) -> Iterator[str]:
-    """Yield a warning for each object without an owner, if the run has defined an owner's kind."""
-    new_kinds = {
-        names
-        for each in history.end.stored_objects(CustomResourceDefinition.kind)
-        if history.start.stored_object(each.kind, key_of(each)) is None
-        for names, _ in kinds_from_crd(each)
-    }
-    if not new_kinds:
-        return
-    stored = [each.value for each in history.end.store.keys.values()]
-    uids = {each.metadata.uid for each in stored}
-    for obj in stored:
-        owners = obj.metadata.owner_references
-        is_orphan = not is_deleting(obj) and uids.isdisjoint(each.uid for each in owners)
-        if is_orphan and any((each.api_version, each.kind) in new_kinds for each in owners):
+def _shared_hashes(history: RunHistory) -> Iterator[str]:
+    for old, obj in (*history.writes("Service"), *history.writes("PodDisruptionBudget")):
+        selector = pod_selector_of(obj)
+        if not selects_by_hash(selector) or (old and pod_selector_of(old) == selector):
+            continue
+        names_by_hash = group_pairs(
+            (each.spec.template.labels.get(POD_TEMPLATE_HASH_LABEL), each.metadata.name)
+            for each in history.end.stored_objects("ReplicaSet")
+            if each.metadata.namespace == obj.metadata.namespace
+            and each.spec.replicas
+            and matches(selector, each.spec.template.labels)
+        )
+        for names in (each for each in names_by_hash.values() if len(each) > 1):
             yield (
-                f"{obj.kind} {key_of(obj)} has no owner, so Kubernetes deletes it; the model does "
-                "so only if the owner's CustomResourceDefinition is applied first"
+                f"{obj.kind} {key_of(obj)} selects the ReplicaSets {' and '.join(names)}, which "
+                f"share a {POD_TEMPLATE_HASH_LABEL} only in the model; add a Service that "
+                "selects both to the manifests, or select another label"
             )
 
 
-def describe_punctual_restarts(history: RunHistory) -> Iterator[str]:
-    """Yield an assumption if a container had to back off. Its first restart has no back-off."""
-    statuses = (
-        status
-        for _, pod in history.writes(Pod.kind)
-        for status in (*pod.status.init_container_statuses, *pod.status.container_statuses)
-    )
-    waits = (each.state.waiting for each in statuses if each.restart_count)
-    if any(each and each.reason == "CrashLoopBackOff" for each in waits):
-        yield "CrashLoopBackOff ends on time (a real kubelet adds up to 30 s of jitter)"
+def _taken_names(history: RunHistory) -> Iterator[str]:
+    for old, obj in history.writes("StatefulSet"):
+        if old is not None and old.spec.replicas == obj.spec.replicas:
+            continue
+        first = obj.spec.ordinals.start if obj.spec.ordinals else 0
+        for ordinal in range(first, first + obj.spec.replicas):
+            key = f"{key_of(obj)}-{ordinal}"
+            pod = history.end.stored_object(Pod.kind, key)
+            if pod and (owner := controller_of(pod)) and owner.kind != obj.kind:
+                yield (
+                    f"StatefulSet {key_of(obj)} needs the name of pod {key}, which in Kubernetes "
+                    f"would be random; rename it or {owner.kind} {owner.name}"
+                )

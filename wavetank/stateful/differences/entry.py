@@ -18,8 +18,6 @@ class Difference:
     - ``run``, ``model``, ``kubernetes``: what meets it, and what each side then does, in Markdown.
     - ``source``: the upstream code or issue. A path without a repository is in Kubernetes' own.
     - ``detector``: yields a cause for each occurrence in a finished run.
-    - ``can_be_covered``: the detector yields "" for a run that had the outcome of Kubernetes. One
-      such run ends the test's warning.
     """
 
     name: str
@@ -28,17 +26,14 @@ class Difference:
     kubernetes: str
     source: str
     detector: Callable[[RunHistory], Iterable[str]] | None = None
-    can_be_covered: bool = False
 
-    def named(self, causes: Iterable[str]) -> Iterator[str]:
-        """Yield the causes of warnings, each with this difference's name."""
-        for cause in causes:
-            named = NamedCause(cause)
-            named.name = self.name
-            yield named
+    def cause(self, problem: str) -> NamedCause:
+        """Return what leaves a test undecided, unless the test accepts this difference."""
+        cause = NamedCause(f"{problem}. To accept this, add the warning filter ignore:{self.name}")
+        cause.name = self.name
+        return cause
 
-    def gaps_in(self, history: RunHistory) -> Iterator[tuple[str, str]]:
-        """Yield the key and the cause of each gap that the detector finds in a run."""
+    def causes_in(self, history: RunHistory) -> Iterator[NamedCause]:
+        """Yield the cause of each occurrence that the detector finds in a run."""
         if self.detector is not None:
-            for cause in self.named(self.detector(history)):
-                yield self.name if self.can_be_covered else cause, cause
+            yield from map(self.cause, self.detector(history))
