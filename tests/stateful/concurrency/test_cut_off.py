@@ -172,7 +172,9 @@ def test_it_covers_the_background_functions_of_one_client_only():
 
 def test_pauses_are_still_tried_and_no_call_times_out_without_it():
     def go(self):
-        assert self.concurrently(lambda: self.value("a") or time.time(), cut_off=30)[0] < 100
+        began = time.time()
+        (ended,) = self.concurrently(lambda: self.value("a") or time.time(), cut_off=30)
+        assert ended - began < 100
 
     assert interruptions(failure_of(go)) == ["pause"]
     assert outcomes(lambda self: self.etcd_client().get("a"), cut_off=0) == {(True, 0)}
