@@ -71,7 +71,7 @@ def test_new_leader_resumes_lease_ttl_from_the_last_checkpoint() -> None:
     assert response_to(state, Status()).leader == 2
     assert (
         response_to(state, LeaseTimeToLive(FIRST_ASSIGNED_LEASE_ID)).ttl
-        == 4 - 2 + FAILOVER_EXTENSION_SECONDS
+        == 4 - 2 + FAILOVER_EXTENSION_SECONDS - 1  # etcd rounds down
     )
 
 
