@@ -9,7 +9,7 @@ from tests.stateful.apps import brief_counterexample, deployment
 from wavetank.cli import main
 from wavetank.core.models import model_named
 from wavetank.core.traces.replay import replay
-from wavetank.core.traces.trace_file import read_trace
+from wavetank.core.traces.trace_file import read_trace, save_trace
 from wavetank.report.viewer.session import empty_trace
 from wavetank.stateful import KubeMachine, requests_succeed
 
@@ -130,6 +130,16 @@ def test_the_page_of_a_run_saved_without_a_violation_checks_it(opened):
     assert opened(held).inner_text("h1") == "No violation"
     tab = opened(evolve(held, actions=trace.actions[:3]))
     assert tab.inner_text("h1") == f"{EARLY_VOTE} is violated in step 1"
+
+
+def test_nor_does_it_say_that_a_machine_of_the_command_line_holds(tab, tmp_path, wavetank):
+    machine = tmp_path / "own_group.py"
+    machine.write_text("from wavetank.stateful import RaftMachine\nclass Group(RaftMachine): pass")
+    path = save_trace(empty_trace("raft", model_named("raft").config()), tmp_path)
+    assert wavetank("show", str(path), "--with", str(machine)).returncode == 0
+    tab.goto(path.with_suffix(".html").as_uri())
+    assert tab.inner_text("h1").endswith(" is not checked")
+    assert "assertions of Group" in tab.inner_text("#headline")
 
 
 # Commands.

@@ -179,7 +179,7 @@ def _render(trace: Trace, format: str) -> tuple[str, str]:
 
             data = build_page_data(with_all_steps(trace))
             verdict = f"{trace.invariant} {data['verdict']}"
-            if data["violations"]:
+            if data.get("violations"):
                 verdict = "{invariant} is violated in step {step}".format_map(data["violations"][0])
             return render_page(trace, data), verdict
         outcome = None if needs_users_code(trace) else replay(trace)

@@ -50,17 +50,19 @@ function drawStepLinks(namesOf) {
   return found.length ? [links, found.length > MAX_STEP_LINKS && `, and ${found.length - MAX_STEP_LINKS} more`] : "none";
 }
 
+const notChecked = () => (data.session ? "is not checked on this branch" : "is not checked");
+
 // "No violation" needs every check to be evaluated, in every step.
 function drawVerdict() {
   const verdict = (name, style, ...text) => [make("code", {}, name), " ", make("span", { class: style }, text)];
   const [first] = data.violations, [open] = data.unchecked;
   if (!data.held) return verdict(data.invariant, "verdict", data.verdict);
   if (first) return verdict(first.invariant, "verdict", "is violated in ", stepLink(first.step));
-  return open ? verdict(open[0], "undecided-verdict", "is not checked on this branch") : "No violation";
+  return open ? verdict(open[0], "undecided-verdict", notChecked()) : "No violation";
 }
 
 function drawUnchecked() {
-  const lines = data.unchecked.map(([name, why], at) => (at || data.violations.length ? `${name} is not checked on this branch. ${why}` : why));
+  const lines = data.unchecked.map(([name, why], at) => (at || data.violations.length ? `${name} ${notChecked()}. ${why}` : why));
   if (lines.length && !data.violations.length) lines.push("No other invariant is violated so far.");
   return lines.length && make("p", { class: "unchecked" }, lines.join(" "));
 }

@@ -17,12 +17,13 @@ from wavetank.core.algorithms.bisection import first_where
 from wavetank.core.defects.bank import put_back
 from wavetank.core.defects.confirmations import title_with_confirmation
 from wavetank.core.defects.defect import Anomaly
-from wavetank.core.extensions import invariants_for
+from wavetank.core.extensions import invariants_for, loaded_extensions
 from wavetank.core.models import model_named
 from wavetank.core.proofs.refinement import refinement_invariant, refinement_names
 from wavetank.core.runs.run import state_after
 from wavetank.core.scene import Arrow, Card, Event, Fact, Lane, MessageKind, Note, is_lost
 from wavetank.core.traces.drift import DriftDetector, SkippedStep
+from wavetank.core.traces.machines import loaded_machines
 from wavetank.core.traces.outage_section import parse_outage
 from wavetank.core.traces.replay import (
     ReplayResult,
@@ -57,12 +58,25 @@ def build_page_data(trace: Trace) -> dict[str, Any]:
     """Replay ``trace`` with its defect injected and return all the data for its page."""
     trace = without_secret_copies(trace)
     focus = EventRanker.of(trace)
-    return {
+    data = {
         **describe_outcome(trace, focus),
         **describe_replay(trace, focus.timeline),
-        "violations": encode_violations(_find_violations(trace) if trace.verdict == "held" else ()),
         **StepEncoder(focus).encode_from(0),
     }
+    if trace.verdict == "held":
+        data["violations"] = encode_violations(_find_violations(trace))
+        data["unchecked"] = list(unchecked_tests(trace).items())
+    return data
+
+
+def unchecked_tests(trace: Trace) -> dict[str, str]:
+    """Return the trace's own check or test, or else the machines of ``--with``, with a reason."""
+    reason = "The viewer does not evaluate the claims and assertions of {}."
+    if trace.machine is not None:
+        test = trace.required_test or trace.machine.name
+        return {trace.invariant if trace.is_own_check else test: reason.format(test)}
+    machines = loaded_machines() if loaded_extensions() else ()
+    return {each.__qualname__: reason.format(each.__qualname__) for each in machines}
 
 
 def _find_violations(trace: Trace) -> list[tuple[int, Finding]]:

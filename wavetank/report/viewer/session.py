@@ -36,6 +36,7 @@ from wavetank.report.page_data import (
     describe_outcome,
     describe_replay,
     encode_violations,
+    unchecked_tests,
 )
 from wavetank.report.timeline import Timeline
 from wavetank.report.viewer.step_checks import StepChecks
@@ -146,11 +147,7 @@ class InteractiveSession:
     def _unchecked(self) -> dict[str, str]:
         """Return the checks that a branch leaves open, each with the reason."""
         original = self._original
-        unchecked = {}
-        if original.machine is not None:
-            test = original.required_test or original.machine.name
-            name = original.invariant if original.is_own_check else test
-            unchecked[name] = f"The viewer does not evaluate the claims and assertions of {test}."
+        unchecked = unchecked_tests(original)
         liveness = (each.name for each in self._checks.invariants if each.kind is Kind.EVENTUALLY)
         if original.invariant in liveness and self.timeline.recovery is None:
             unchecked[original.invariant] = "It must hold in the end, so run until converged."
@@ -182,8 +179,8 @@ class InteractiveSession:
                 (index, scene.describe_action(state, action))
             )
         statuses = self._checks.by_status(at)
-        if self._original.machine is not None and not self._is_dead_end(at):
-            statuses = {"Not checked": self._unchecked(), **statuses}
+        if not self._is_dead_end(at):
+            statuses = {"Not checked": unchecked_tests(self._original), **statuses}
         return {
             "at": at,
             "violated": self._is_dead_end(at),
