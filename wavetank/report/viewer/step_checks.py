@@ -95,8 +95,8 @@ class StepChecks:
         }
         evaluated = {each.name for each in run.checker.evaluated_in(run.state, run.readings)}
         unconverged = {}
-        holding = {}
-        idle = {}
+        holding: dict[str, str] = {}
+        idle: dict[str, str] = {}
         for invariant in self.invariants:
             name = invariant.name
             if name in violated:
