@@ -5,6 +5,7 @@ Models ``pkg/apis/apps/validation/validation.go``. Follows the conventions of ``
 
 from __future__ import annotations
 
+import re
 from typing import TypeAlias
 
 from wavetank.model.api.causes import (
@@ -36,7 +37,12 @@ from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.api.stateful_set import StatefulSet, StatefulSetSpec, StatefulSetUpdateStrategy
 from wavetank.model.api.storage_validation import validate_pvc_template
 from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
-from wavetank.model.api.workloads import Deployment, ReplicaSet, ReplicationController
+from wavetank.model.api.workloads import (
+    ROLLBACK_TO_ANNOTATION,
+    Deployment,
+    ReplicaSet,
+    ReplicationController,
+)
 from wavetank.model.evolve import evolve
 
 Workload: TypeAlias = Deployment | ReplicaSet | StatefulSet | DaemonSet
@@ -135,6 +141,11 @@ def validate_deployment(obj: Deployment) -> Causes:
     if spec.progress_deadline_seconds <= spec.min_ready_seconds:
         message = f"must be greater than minReadySeconds, {spec.min_ready_seconds}"
         yield Cause("spec.progressDeadlineSeconds", INVALID, message)
+    # Kubernetes rejects this while it converts the object (``pkg/apis/apps/v1/conversion.go``).
+    revision = obj.metadata.annotations.get(ROLLBACK_TO_ANNOTATION)
+    if revision and not re.fullmatch(r"[+-]?[0-9]+", revision):
+        message = f"expected a revision number, found {revision!r}"
+        yield Cause(f"metadata.annotations[{ROLLBACK_TO_ANNOTATION}]", INVALID, message)
 
 
 def _validate_deployment_strategy(obj: Deployment) -> Causes:

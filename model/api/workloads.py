@@ -17,6 +17,9 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.semantic_types import Generation, Steady
 from wavetank.model.values import frozen
 
+ROLLBACK_TO_ANNOTATION = "deprecated.deployment.rollback.to"
+"""Asks the Deployment controller to roll back to a revision; 0 is the previous one."""
+
 
 @frozen
 class ReplicatedSpec(ApiStruct):

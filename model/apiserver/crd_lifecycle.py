@@ -2,7 +2,8 @@
 
 Models the ``status``, ``establish`` and ``finalizer`` controllers that run inside the API
 server (apiextensions-apiserver/pkg/controller). Here they act immediately. Deleting a CRD deletes
-all its custom resources, and the CRD is removed after the last of them. Not modelled: name
+all its custom resources, and the CRD is removed after the last of them. If the finalizer controller
+is backing off then, ``controllers/crd_finalizer.py`` removes the CRD later. Not modelled: name
 conflicts between CRDs, and the other conditions.
 """
 
@@ -49,8 +50,17 @@ _INSTANCE_DELETION_IN_PROGRESS = (
     "InstanceDeletionInProgress",
     "CustomResource deletion is in progress",
 )
+_INSTANCE_DELETION_CHECK = (
+    "InstanceDeletionCheck",
+    "could not confirm zero CustomResources remaining: context deadline exceeded",
+)
 _INSTANCE_DELETION_COMPLETED = ("InstanceDeletionCompleted", "removed all instances", "False")
 """The successive reasons and messages of the Terminating condition."""
+
+_POLL_INTERVAL = 5
+_POLL_SECONDS = 60
+_FIRST_BACK_OFF = 0.005
+_RESYNC_PERIOD = 300
 
 
 def with_established_status(
@@ -168,22 +178,56 @@ def _list_custom_resources(definition: CustomResourceDefinition) -> Subroutine:
     return ()
 
 
+def remaining_back_off(definition: CustomResourceDefinition, now: Moment) -> int:
+    """Return the seconds until the finalizer controller looks at a terminating CRD again.
+
+    ``deleteInstances`` polls for a minute and then fails, so the work queue backs off. The resync
+    of the informer ends a longer wait. A wait that is no longer than one poll counts as 0.
+    """
+    deleted_at = definition.metadata.deletion_timestamp
+    waited = 0 if deleted_at is None else now - deleted_at
+    back_off = _FIRST_BACK_OFF
+    while waited >= _POLL_SECONDS:
+        pause = min(int(back_off), _RESYNC_PERIOD - _POLL_SECONDS)
+        waited -= _POLL_SECONDS + pause
+        if waited < 0 and pause > _POLL_INTERVAL:
+            return -waited
+        back_off = min(2 * back_off, _RESYNC_PERIOD)
+    return 0
+
+
+def is_left_for_retry(definition: CustomResourceDefinition) -> bool:
+    """Return whether a CRD has lost its last object during a back-off, and is not finalized."""
+    reason, _ = _INSTANCE_DELETION_CHECK
+    conditions = enumerate_list_field(definition.status.rest, "conditions")
+    has_waited = any(each.get("reason") == reason for _, each in conditions)
+    return has_waited and CRD_CLEANUP_FINALIZER in definition.metadata.finalizers
+
+
+def without_cleanup_finalizer(
+    definition: CustomResourceDefinition, now: Moment
+) -> CustomResourceDefinition:
+    """Return an empty CRD as the finalizer controller leaves it."""
+    emptied = _with_crd_condition(definition, now, "Terminating", *_INSTANCE_DELETION_COMPLETED)
+    remaining = tuple(each for each in emptied.metadata.finalizers if each != CRD_CLEANUP_FINALIZER)
+    return evolve(emptied, metadata=evolve(emptied.metadata, finalizers=remaining))
+
+
 def _remove_cleanup_finalizer(
     definition: CustomResourceDefinition, options: HandlerOptions
 ) -> Subroutine:
     """Drop the cleanup finalizer of an empty CRD, and remove the CRD if it has no other."""
 
     def decide(found: KeyValue) -> PreparedTxn:
-        emptied = _with_crd_condition(
-            found.value, options.now, "Terminating", *_INSTANCE_DELETION_COMPLETED
-        )
-        remaining = tuple(
-            each for each in emptied.metadata.finalizers if each != CRD_CLEANUP_FINALIZER
-        )
-        finalized = evolve(emptied, metadata=evolve(emptied.metadata, finalizers=remaining))
+        if remaining_back_off(found.value, options.now):
+            waiting = _with_crd_condition(
+                found.value, options.now, "Terminating", *_INSTANCE_DELETION_CHECK
+            )
+            return prepare_update_txn(found, waiting)
+        finalized = without_cleanup_finalizer(found.value, options.now)
         return (
             prepare_update_txn(found, finalized)
-            if remaining
+            if finalized.metadata.finalizers
             else prepare_delete_txn(found, finalized)
         )
 

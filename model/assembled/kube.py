@@ -35,6 +35,7 @@ from wavetank.model.controllers.attach_detach import ATTACH_DETACH_CONTROLLER
 from wavetank.model.controllers.autoscaling.controller import HPA_CONTROLLER
 from wavetank.model.controllers.cordon_taint import CORDON_TAINT_CONTROLLER
 from wavetank.model.controllers.core_endpoints import CORE_ENDPOINTS_CONTROLLER
+from wavetank.model.controllers.crd_finalizer import CRD_FINALIZER
 from wavetank.model.controllers.cron_job.controller import CRON_JOB_CONTROLLER
 from wavetank.model.controllers.csi_sidecars import CSI_ATTACHER, CSI_PROVISIONER
 from wavetank.model.controllers.daemon_set.controller import DAEMON_SET_CONTROLLER
@@ -164,6 +165,7 @@ def build_controller_registry(
         *extra_schedulers,
         RESOURCE_CLAIM_CONTROLLER,
         CLAIM_GARBAGE_COLLECTOR,
+        CRD_FINALIZER,
     )
     optional += (*HTTP_CLIENT_CONTROLLERS, REPLICATION_MANAGER)
     if_configured = [each for each in optional if each.name not in names]

@@ -41,8 +41,17 @@ TERMINATING_VICTIMS_FLAG = "scheduler-preempts-terminating-pods"
 Kubernetes did that until 1.34. Pull request 134294 made the scheduler skip such a victim.
 """
 
-CORRECTED_FLAGS = ("cordon-taint-skips-retry", "daemonset-counts-deletions")
-"""Flags in files before trace format 16. The model always behaves as it did with them."""
+NO_TAINT_RETRY_FLAG = "cordon-taint-skips-retry"
+"""A failed update of the cordon taint is not retried, as in Kubernetes (anomaly H20)."""
+
+COUNTED_DELETIONS_FLAG = "daemonset-counts-deletions"
+"""Any terminating pod meets a DaemonSet's expectation, as in Kubernetes (anomaly D22)."""
+
+FORMERLY_OFF = {
+    NO_TAINT_RETRY_FLAG: "cordon-taint-controller",
+    COUNTED_DELETIONS_FLAG: "daemonset-controller",
+}
+"""The flags that are off only in traces before format 16, each with the process that reads it."""
 
 GRACE_PERIOD_FLAG = "node-monitor-grace-period"
 
@@ -50,7 +59,7 @@ BINDER_PERIOD_FLAG = "pvclaimbinder-sync-period"
 
 FLAG_DEFAULTS: FrozenMap[str, int] = FrozenMap(
     {
-        **dict.fromkeys(LEGACY_FLAGS, 1),
+        **dict.fromkeys((*LEGACY_FLAGS, *FORMERLY_OFF), 1),
         CRON_JOB_LOOKUP_FLAG: 0,
         TERMINATING_VICTIMS_FLAG: 0,
         "large-cluster-size-threshold": 50,
@@ -69,10 +78,6 @@ MODEL_ONLY_FLAGS = frozenset(name for name, default in FLAG_DEFAULTS.items() if 
 def validate_flags(config: Any, attribute: Any, flags: FrozenMap[str, int]) -> None:
     """Validate a field of flags. Raises ``ValueError`` for an unknown or non-positive flag."""
     for name, value in flags.items():
-        if name in CORRECTED_FLAGS:
-            raise ValueError(
-                f"{attribute.name}: remove {name!r}; the model always behaves that way"
-            )
         if name not in FLAG_DEFAULTS:
             raise ValueError(
                 f"{attribute.name}: unknown flag {name!r}; choose from: {', '.join(FLAG_DEFAULTS)}"

@@ -258,6 +258,8 @@ class KubeConfig(LegacySwitches):
       placeholder replaces a Secret's value, so that pods and revisions keep their names.
     - ``long_hash_digits``: the length of a ``pod-template-hash`` where a selector compares it with
       that of another template. With 0, all hashes are 0 or 1. Tests and manifests get 10.
+    - ``flags_off``: in a saved trace, the flags that its release had off by default. A new run
+      turns them on.
     """
 
     nodes: tuple[Node, ...] = (
@@ -349,6 +351,7 @@ class KubeConfig(LegacySwitches):
     long_hash_digits: int = field(
         default=0, validator=ge(0), kw_only=True, metadata={"digest": False}
     )
+    flags_off: tuple[str, ...] = field(default=(), kw_only=True, metadata={"digest": False})
 
     def __attrs_post_init__(self) -> None:
         """Turn off the rules that ``release`` lacks, and give equal flags one spelling."""
@@ -361,10 +364,13 @@ class KubeConfig(LegacySwitches):
 
     @property
     def effective_flags(self) -> FrozenMap[str, int]:
-        """``flags``, and those whose default differs in an earlier ``release``."""
-        if self.release == CURRENT_RELEASE.name or TERMINATING_REPLICAS_FLAG in self.flags:
-            return self.flags
-        return self.flags.set(TERMINATING_REPLICAS_FLAG, 0)
+        """``flags``, and those whose default differs in an earlier ``release`` or a saved trace."""
+        flags = self.flags
+        for name in self.flags_off:
+            flags = flags.set(name, 0)
+        if self.release == CURRENT_RELEASE.name or TERMINATING_REPLICAS_FLAG in flags:
+            return flags
+        return flags.set(TERMINATING_REPLICAS_FLAG, 0)
 
     @property
     def stored_flags(self) -> FrozenMap[str, int]:

@@ -11,7 +11,6 @@ from enum import IntEnum
 
 from attrs import field
 
-from wavetank.model.client.flags import CORRECTED_FLAGS
 from wavetank.model.client.flags import LEGACY_FLAGS as LEGACY_FLAGS
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.stated_fields import setting_fields
@@ -80,6 +79,6 @@ class Unstated(IntEnum):
 
 def flags_from_stored(stored: FrozenMap[str, int]) -> FrozenMap[str, int]:
     """Return the flags of a file as ``KubeConfig.flags``. This reverses ``stored_flags``."""
-    for name in (REMOVED_GATE_FLAG, *CORRECTED_FLAGS):
-        stored = stored.discard(name)
-    return FrozenMap({**dict.fromkeys(LEGACY_FLAGS, Unstated.OFF), **stored})
+    return FrozenMap(
+        {**dict.fromkeys(LEGACY_FLAGS, Unstated.OFF), **stored.discard(REMOVED_GATE_FLAG)}
+    )

@@ -28,6 +28,8 @@ def with_present_rules(config: Config) -> Config:
     cluster = getattr(config, "kube", config)
     if not isinstance(cluster, KubeConfig):
         return config
+    if cluster.flags_off:
+        return with_present_rules(_with_changes(config, cluster, flags_off=()))
     stated_flags = (name for name, value in cluster.flags.items() if value is not Unstated.OFF)
     added = missing_rules(cluster).difference(cluster.stated_defaults, stated_flags)
     return with_switches(config, switches_of(cluster) | added)
@@ -61,6 +63,10 @@ def with_switches(config: Config, switches: Set[str]) -> Config:
     changes["flags"] = cluster.flags.update(
         {name: 1 if name in switches else Unstated.OFF for name in LEGACY_FLAGS if name in changed}
     )
+    return _with_changes(config, cluster, **changes)
+
+
+def _with_changes(config: Config, cluster: KubeConfig, **changes: Any) -> Config:
     if cluster is not config:
         changes = {"kube": evolve(cluster, **changes)}
     return evolve(config, **changes)  # type: ignore[misc]

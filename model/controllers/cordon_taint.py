@@ -12,6 +12,7 @@ from wavetank.model.api.selectors import Taint
 from wavetank.model.apiserver.requests import Get, Response
 from wavetank.model.client.controller import controller
 from wavetank.model.client.effects import Reconciled, Reconciling
+from wavetank.model.client.flags import NO_TAINT_RETRY_FLAG
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 
@@ -42,6 +43,9 @@ def reconcile(view: View, key: str) -> Reconciling:
     """
     node = view.get(Node, key)
     if node is not None and (updated := with_cordon_taint(node, view.now)) is not node:
+        if not view.flag(NO_TAINT_RETRY_FLAG):
+            yield view.update(updated)
+            return None
         response: Response = yield Get(Node.kind, key)
         if response.ok:
             response = yield view.update(updated)

@@ -21,7 +21,7 @@ from wavetank.model.api.meta import (
     with_condition,
 )
 from wavetank.model.api.pod import Pod, is_terminal
-from wavetank.model.api.workloads import Deployment, ReplicaSet
+from wavetank.model.api.workloads import ROLLBACK_TO_ANNOTATION, Deployment, ReplicaSet
 from wavetank.model.apiserver.requests import Delete, Request, Response
 from wavetank.model.client.controller import (
     Controller,
@@ -57,7 +57,6 @@ from wavetank.model.controllers.new_replica_set import (
     MAX_REPLICAS_ANNOTATION,
     REVISION_ANNOTATION,
     REVISION_HISTORY_ANNOTATION,
-    ROLLBACK_TO_ANNOTATION,
     apply_rollback_annotation,
     copy_annotations,
     create_new_replica_set,

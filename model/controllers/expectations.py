@@ -43,6 +43,7 @@ class Expectations:
     - ``since``: when the expectations were last set, in seconds on the controller's clock.
     - ``forgotten``: the UID of the last pod whose expected deletion was dropped because another
       pod's was observed. Only the DaemonSet controller does that.
+    - ``is_exact``: it does not, because a saved trace has ``COUNTED_DELETIONS_FLAG`` off.
     """
 
     creations: int = 0
@@ -51,6 +52,7 @@ class Expectations:
         default=0, metadata={TYPE_METADATA_KEY: lambda each: Unread if each.fulfilled else Moment}
     )
     forgotten: str = ""
+    is_exact: bool = field(default=False, metadata={"digest": False})
 
     @property
     def fulfilled(self) -> bool:

@@ -19,7 +19,12 @@ from wavetank.model.api.label_keys import selectors_with_label_key
 from wavetank.model.api.meta import ObjectMeta, controller_of, key_of, with_annotation
 from wavetank.model.api.pod import PodTemplate
 from wavetank.model.api.selectors import LabelSelector, matches
-from wavetank.model.api.workloads import Deployment, ReplicaSet, ReplicaSetSpec
+from wavetank.model.api.workloads import (
+    ROLLBACK_TO_ANNOTATION,
+    Deployment,
+    ReplicaSet,
+    ReplicaSetSpec,
+)
 from wavetank.model.apiserver.requests import Create, Get, List, Response
 from wavetank.model.apiserver.watch_cache import CachedObject
 from wavetank.model.client.effects import Effect, Reconciled, requeue_after_error, try_again
@@ -45,7 +50,6 @@ REVISION_ANNOTATION = "deployment.kubernetes.io/revision"
 REVISION_HISTORY_ANNOTATION = "deployment.kubernetes.io/revision-history"
 """Annotation with a ReplicaSet's previous revision numbers, separated by commas."""
 
-ROLLBACK_TO_ANNOTATION = "deprecated.deployment.rollback.to"
 """Annotation by which old API clients request a rollback; ``kubectl`` writes the template."""
 
 _ANNOTATIONS_TO_SKIP = {

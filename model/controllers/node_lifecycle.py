@@ -7,8 +7,9 @@ becomes Unknown and its pods are marked not ready. It gets a NoSchedule taint an
 zone (``zones.py``), a NoExecute taint (``taint_eviction.py``).
 
 If every zone is down, the controller assumes that the control plane is partitioned and evicts
-nothing (kubernetes/kubernetes#28832). It syncs every five seconds, whenever a node changes, and
-when a toleration begins or ends. Failed writes are left to the next sync.
+nothing (kubernetes/kubernetes#28832), unless it loses a race (:func:`_pick_node_tainted_in_race`).
+It syncs every five seconds, whenever a node changes, and when a toleration begins or ends. Failed
+writes are left to the next sync.
 """
 
 from __future__ import annotations
@@ -40,6 +41,7 @@ from wavetank.model.controllers.taint_eviction import (
     with_disruption_target,
 )
 from wavetank.model.controllers.zones import (
+    NODE_EVICTION_INTERVAL,
     ZoneState,
     is_full_disruption,
     node_eviction_interval,
@@ -101,6 +103,7 @@ class NodeLifecycleMemory:
     - ``reads_status``: a new status counts as a heartbeat. It did not in traces before format 11.
     - ``is_prompt``: a sync comes after a renewal, or the end of a grace period, that falls in the
       same second (:func:`tolerated_silence`).
+    - ``raced``: the node that has a NoExecute taint although all zones are fully disrupted, or "".
     """
 
     heard: FrozenMap[NodeName, ObservedHeartbeat] = FrozenMap()
@@ -109,6 +112,7 @@ class NodeLifecycleMemory:
     evictions: ScheduledEvictions = FrozenMap()
     reads_status: bool = field(default=False, metadata={"digest": False})
     is_prompt: bool = field(default=False, metadata={"digest": False})
+    raced: NodeName = ""
 
 
 def tolerated_silence(view: View, memory: NodeLifecycleMemory) -> int:
@@ -145,15 +149,22 @@ def reconcile(view: View, key: str) -> Reconciling:
         heard = FrozenMap({name: evolve(each, at=now) for name, each in heard.items()})
     writes: list[Request] = list(_mark_unresponsive_nodes(view, nodes, silent))
     chosen, emptied = _pick_nodes_to_taint(view, zones, silent, memory.emptied, cut_off)
+    raced = memory.raced if cut_off else ""
     for node in nodes:
+        is_raced = node.metadata.name == raced
+        is_emptied = is_raced or node.metadata.name in chosen
         taints = desired_node_taints(
-            node, now, is_emptied=node.metadata.name in chosen, cut_off=cut_off
+            node, now, is_emptied=is_emptied, cut_off=cut_off and not is_raced
         )
         if taints != node.spec.taints:
             writes.append(view.update(evolve(node, spec=evolve(node.spec, taints=taints))))
+    if cut_off and not memory.cut_off:
+        raced = _pick_node_tainted_in_race(view, nodes, heard, memory.emptied)
     evictions = schedule_evictions(view, memory.evictions, nodes)
     yield Remember(
-        evolve(memory, heard=heard, cut_off=cut_off, emptied=emptied, evictions=evictions)
+        evolve(
+            memory, heard=heard, cut_off=cut_off, emptied=emptied, evictions=evictions, raced=raced
+        )
     )
     for each in due_eviction_keys(evictions, now):
         pod = view.get(Pod.kind, each)
@@ -262,6 +273,30 @@ def _pick_nodes_to_taint(
             chosen.add(min(waiting, key=_not_ready_sort_key).metadata.name)
             emptied = emptied.set(zone, view.now)
     return chosen, emptied
+
+
+def _pick_node_tainted_in_race(
+    view: View,
+    nodes: Sequence[Node],
+    heard: FrozenMap[NodeName, ObservedHeartbeat],
+    emptied: FrozenMap[str, Moment],
+) -> NodeName:
+    """Return the node that is tainted just as the last zone becomes fully disrupted, or "".
+
+    ``monitorNodeHealth`` queues the nodes before ``handleDisruption`` stops the rate limiters, and
+    ``doNoExecuteTaintingPass`` may run in between. That taint stays, because ``handleDisruption``
+    looks for taints in its earlier list of nodes. The model loses this race only with the unlucky
+    timing that ``KubeConfig.heartbeat_age`` stands for, and then on the node with the most pods.
+    """
+    if len(nodes) < 2:
+        return ""
+    candidates = []
+    for node in nodes:
+        last = emptied.get(zone_of(node))
+        has_token = last is None or view.now - last >= NODE_EVICTION_INTERVAL
+        if has_token and heard[node.metadata.name].is_aged and not _has_no_execute_taint(node):
+            candidates.append(node.metadata.name)
+    return max(candidates, key=lambda name: len(view.on_node(Pod, name)), default="")
 
 
 def _not_ready_sort_key(node: Node) -> tuple[int, str]:

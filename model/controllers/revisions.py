@@ -9,7 +9,7 @@ If a different revision has that name, the collision count is incremented, which
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from functools import lru_cache
+from functools import lru_cache, partial
 from typing import Any
 
 from wavetank.model.api.codec import decode, encode
@@ -19,6 +19,7 @@ from wavetank.model.api.json_mapping import FrozenJson, freeze, thaw
 from wavetank.model.api.kinds import owner_of
 from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.pod import Pod, PodTemplate
+from wavetank.model.api.selectors import matches
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.apiserver.requests import Create, Get, Response
 from wavetank.model.client.effects import Effect
@@ -84,7 +85,10 @@ def sync_revision_history(
 
     If a request fails, return its response instead.
     """
-    claimed = yield from claim_objects(view, owner, owner.spec.selector, ControllerRevision)
+    is_listed = partial(_is_listed_by, owner)
+    claimed = yield from claim_objects(
+        view, owner, owner.spec.selector, ControllerRevision, is_listed
+    )
     if isinstance(claimed, Response):
         return claimed
     revisions = sorted(claimed, key=_revision_sort_key)
@@ -102,6 +106,12 @@ def sync_revision_history(
             (*revisions, response.obj), response.obj, owner.status.collision_count
         )
     return (yield from _create_controller_revision(view, owner, tuple(revisions), patch, number))
+
+
+def _is_listed_by(owner: RevisionOwner, revision: ControllerRevision) -> bool:
+    """A StatefulSet lists its revisions by selector (``ListRevisions``), so it releases none."""
+    is_selected = matches(owner.spec.selector, revision.metadata.labels)
+    return is_selected or not isinstance(owner, StatefulSet)
 
 
 def _revision_sort_key(revision: ControllerRevision) -> tuple[int, int, str]:

@@ -35,10 +35,6 @@ def reopen(request, tmp_path, monkeypatch):
     [
         ({}, GATE_ON),
         (NO_GATES, GATE_ON),
-        (
-            {"flags": {"cordon-taint-skips-retry": 1, "daemonset-counts-deletions": 1}},
-            {"flags": {}},
-        ),
         (NO_GATES | OFF_BY_FLAG, NO_GATES | {"flags": {}}),
         (GATE_ON | OFF_BY_FLAG, NO_GATES | {"flags": {}}),
     ],

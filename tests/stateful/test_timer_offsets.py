@@ -9,7 +9,7 @@ from tests.stateful.test_node_rules import app
 from tests.stateful.test_node_rules import start as start
 from wavetank import Behaviour
 from wavetank.core.errors import BadInput
-from wavetank.stateful import KubeMachine
+from wavetank.stateful import KubeMachine, procedure
 from wavetank.stateful.runner import run_machine_test
 
 pytestmark = [
@@ -136,3 +136,38 @@ def test_a_machine_fails_if_the_jitter_would(base):
                         assert status.state.running.started_at - ended < 13
 
     assert "restart jitter of half the back-off" in report_of(CrashLoop)
+
+
+@pytest.mark.parametrize(("durations", "evicted"), [({}, 0), ({"heartbeat_age": 10}, 1)])
+def test_one_node_can_be_tainted_as_all_become_unreachable(start, durations, evicted):
+    nodes = small.node("n1"), small.node("n2")
+    cluster = start(*nodes, one_replica(), durations=durations, check_model=True)
+    assert cluster.inject("cut_node", "n1")
+    assert cluster.inject("cut_node", "n2")
+    cluster.run_for(400)
+    taints = [each for node in cluster.state.objects("Node") for each in node.spec.taints]
+    pods = cluster.state.objects("Pod")
+    assert sum(each.effect == "NoExecute" for each in taints) == evicted
+    assert sum(each.metadata.deletion_timestamp is not None for each in pods) == evicted
+    assert cluster.heal()
+    cluster.run_for(60)
+    assert not any(node.spec.taints for node in cluster.state.objects("Node"))
+
+
+def test_a_machine_fails_if_the_race_with_a_full_disruption_would(base):
+    base.manifests.write_text(small.as_text([small.node("n1"), small.node("n2"), one_replica()]))
+
+    class Isolated(base):
+        faults = {}
+
+        @procedure
+        def isolate(self):
+            self.inject("cut_node", "n1")
+            self.inject("cut_node", "n2")
+            self.run_for(400)
+
+        @invariant()
+        def nothing_is_evicted(self):
+            assert not any(each.metadata.deletion_timestamp for each in self.state.objects("Pod"))
+
+    assert "last heartbeat 10 s before it falls silent" in report_of(Isolated)

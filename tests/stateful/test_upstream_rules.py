@@ -91,3 +91,35 @@ def test_a_new_schedule_starts_no_missed_run(start):
     assert not cluster.state.objects("Job")
     cluster.run_for(20)
     assert len(cluster.state.objects("Job")) == 1
+
+
+@pytest.mark.parametrize(("held", "wait"), [(30, 0), (950, 0), (1000, 59)])
+def test_a_definition_outlasts_its_last_object_by_the_back_off(start, held, wait):
+    """The fifteenth minute of polling ends after 978 s, and is followed by a pause of 81 s."""
+    ship = small.obj("Ship", "a", apiVersion="a.io/v1")
+    ship["metadata"]["finalizers"] = ["a.io/moored"]
+    cluster = start(definition(), ship, check_model=True)
+    assert cluster.kubectl.delete("customresourcedefinition/ships.a.io")
+    cluster.run_for(held)
+    assert cluster.kubectl.patch("ship/a", {"metadata": {"finalizers": None}})
+    emptied_at = cluster.state.clock
+    assert cluster.run_until(lambda s: not s.objects("CustomResourceDefinition"), within=300)
+    assert cluster.state.clock - emptied_at == wait
+
+
+@pytest.mark.parametrize(("kind", "is_kept"), [("StatefulSet", True), ("DaemonSet", False)])
+def test_only_a_daemonset_releases_a_relabelled_revision(start, kind, is_kept):
+    cluster = start(workload(kind), check_model=True)
+    [revision] = cluster.state.objects("ControllerRevision")
+    name = revision.metadata.name
+    for target in (f"controllerrevision/{name}", f"{kind}/db"):
+        assert cluster.kubectl.patch(target, {"metadata": {"labels": {"app": "other"}}})
+    cluster.run_for(30)
+    assert bool(cluster.state.get("ControllerRevision", name).metadata.owner_references) is is_kept
+
+
+def test_a_rollback_needs_a_number(start):
+    cluster = start(workload())
+    annotations = {"deprecated.deployment.rollback.to": "last"}
+    with cluster.kubectl.expect_rejection():
+        cluster.kubectl.patch("deploy/db", {"metadata": {"annotations": annotations}})

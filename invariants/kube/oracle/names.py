@@ -75,6 +75,7 @@ NON_REACTIVE_CONTROLLERS = frozenset(
         "address-repair",
         "claim-garbage-collector",
         "clusterrole-aggregation-controller",
+        "crd-finalizer",
         "cronjob-controller",
         "csi-attacher",
         "csi-provisioner",

@@ -161,7 +161,8 @@ def _ownership_changes(sync: SetSync) -> Iterator[tuple[str, str, str]]:
     """Yield (kind, key, ``adopt`` or ``release``) for each object whose controller must change."""
     for kind in (Pod.kind, REVISION_KIND):
         for obj, verb in due_ownership_changes(sync.view, sync.owner, kind):
-            yield kind, key_of(obj), verb
+            if (sync.owner.kind, kind, verb) != ("StatefulSet", REVISION_KIND, "release"):
+                yield kind, key_of(obj), verb
 
 
 @history(
@@ -177,7 +178,7 @@ def statefulset_and_daemonset_adopt_by_selector(
     """A StatefulSet or DaemonSet adopts exactly the orphaned pods and revisions that it selects.
 
     It releases exactly those that it no longer selects. A StatefulSet also requires a pod's name to
-    fit. A workload that is being deleted does neither.
+    fit, and releases no revision. A workload that is being deleted does neither.
     """
     if isinstance(seen, ReconcileRan):
         sync = finished_set_sync(seen, syncs)

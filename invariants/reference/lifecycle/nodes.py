@@ -40,6 +40,7 @@ from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.grouping import group_by
 from wavetank.model.interface import Action
+from wavetank.model.semantic_types import ProcessName
 from wavetank.model.values import frozen
 
 MONITOR_PERIOD = 5
@@ -74,6 +75,7 @@ class NodeHealth:
     - ``is_fully_disrupted``: whether every node is silent or not ready.
     - ``due``: the writes that this sync must still make, with their reasons.
     - ``status_times``: by node, the latest transition of a condition that its kubelet has reported.
+    - ``raced``: the node that was queued for its taint just before evictions stopped, or "".
     """
 
     news: FrozenMap[str, tuple[int, int]] = FrozenMap()
@@ -83,6 +85,7 @@ class NodeHealth:
     is_fully_disrupted: bool = False
     due: FrozenMap[str, str] = FrozenMap()
     status_times: FrozenMap[str, int | None] = FrozenMap()
+    raced: str = ""
 
 
 HealthByProcess = FrozenMap[str, NodeHealth]
@@ -225,6 +228,7 @@ def _start_sync(health: NodeHealth, view: View, is_prompt: bool = False) -> Node
         silent,
         all_unhealthy,
         status_times=health.status_times,
+        raced=health.raced if all_unhealthy else "",
     )
     return evolve(health, due=FrozenMap(_required_writes(health, view, nodes, unhealthy)))
 
@@ -281,7 +285,8 @@ def _required_writes(
 def _expected_taints(health: NodeHealth, node: Node, is_evicting: bool) -> set[tuple[str, str]]:
     """Return the keys and effects of the taints that the node's conditions call for."""
     key = CONDITION_TAINTS.get(_ready_status(node))
-    evicts = key is not None and is_evicting and not health.is_fully_disrupted
+    is_raced = node.metadata.name == health.raced
+    evicts = key is not None and (is_raced or (is_evicting and not health.is_fully_disrupted))
     return no_schedule_taints_for(node) | ({(str(key), "NoExecute")} if evicts else set())
 
 
@@ -342,6 +347,8 @@ def _check_request(health: NodeHealth, event: Asked) -> Generator[str, None, Nod
         if actual != (expected := sorted(_expected_taints(health, cached, is_evicting))):
             yield f"{event.sentence()} with the taints {actual}; its conditions call for {expected}"
     if cached is None or _has_eviction_taint(cached) or not _has_eviction_taint(request.obj):
+        return health
+    if name == health.raced:
         return health
     zone = _zone_of(cached)
     last = health.emptied.get(zone)
@@ -404,13 +411,15 @@ def unreachable_node_is_tainted_and_evicted_on_time(
     toleration.
 
     Neither happens earlier. Evictions are rate-limited per zone, and stop while every node is
-    unhealthy. A node that reports Ready again loses its taints.
+    unhealthy, except on one node that was already queued. A node that reports Ready again loses its
+    taints.
     """
     name = seen.process
     if isinstance(seen, ReconcileBegan):
         # a controller that knows no node has restarted, or all nodes were deleted
         previous = (seen.memory.heard and books.get(name)) or _health_from_memory(seen.memory)
         previous = _with_other_heartbeats(previous, seen.memory, seen.view)
+        previous = evolve(previous, raced=seen.memory.raced)
         return books.set(name, _start_sync(previous, seen.view, seen.memory.is_prompt))
     health = books.get(name)
     if health is None:
@@ -440,9 +449,12 @@ def _adds_first_eviction_taint(event: ApiEvent) -> bool:
 def some_node_seemed_ready(
     previous: bool, before: ControlPlane, event: ApiEvent, after: ControlPlane
 ) -> bool:
-    """Whether the controller's cache had another Ready node when it last began to evict."""
+    """Whether the controller's cache had another Ready node when it last chose a node to evict."""
     if not _adds_first_eviction_taint(event):
         return previous
+    writer = before.processes.get(ProcessName(event.by))
+    if writer is not None and getattr(writer.memory, "raced", "") == event.key:
+        return True  # it chose the node before it marked the last one
     view = cache_view_of_writer(before, event)
     return view is None or any(
         n.status.ready == "True" and key_of(n) != event.key for n in view.list(Node)

@@ -33,6 +33,7 @@ from wavetank.model.client.effects import (
     requeue_after_error,
     with_availability_timer,
 )
+from wavetank.model.client.flags import COUNTED_DELETIONS_FLAG
 from wavetank.model.client.view import View
 from wavetank.model.controllers.adoption import (
     adoptable_orphans,
@@ -120,7 +121,7 @@ def reconcile(view: View, key: str) -> Reconciling:
         may_sync = not (yield from _has_missed_pods(view, owner, versions))
     if may_sync:
         plan, wait = yield from apply_failed_pod_backoff(owner, plan, view.now)
-        failed = yield from _sync_nodes(owner, plan, hashed, view.now)
+        failed = yield from _sync_nodes(view, owner, plan, hashed)
         rolls = owner.spec.update_strategy.type == "RollingUpdate"
         if failed is None and rolls and (yield from _expectations_satisfied(owner, view.now)):
             placed = plan.nodes  # ``pods`` lacks their new pods; the real controller lists again
@@ -132,7 +133,7 @@ def reconcile(view: View, key: str) -> Reconciling:
                 ]
                 plan = plan_rolling_update(owner, nodes, pods, hashed, view.now, last)
             plan = evolve(plan, nodes=tuple(node for node in plan.nodes if node not in placed))
-            failed = yield from _sync_nodes(owner, plan, hashed, view.now)
+            failed = yield from _sync_nodes(view, owner, plan, hashed)
     in_use = {pod.metadata.labels.get(REVISION_HASH_LABEL) for pod in claimed}
     live = [
         each.metadata.name
@@ -207,13 +208,17 @@ def _has_missed_pods(
 
 
 def _sync_nodes(
-    owner: DaemonSet, plan: SyncPlan, hashed: str, now: int
+    view: View, owner: DaemonSet, plan: SyncPlan, hashed: str
 ) -> Program[Effect, Any, Response | None]:
     """Create and delete the plan's pods. Return the failed response, if any."""
     nodes, gone = plan.nodes[:BURST_REPLICAS], plan.gone[:BURST_REPLICAS]
     if not nodes and not gone:
         return None
     uid = owner.metadata.uid
+    now = view.now
+    if not view.flag(COUNTED_DELETIONS_FLAG):
+        memory = yield Recall()
+        yield Remember(memory.set(uid, evolve(memory.get(uid, Expectations()), is_exact=True)))
     new = [new_pod(owner, hashed, node) for node in nodes]
     create_failure = yield from create_pods(uid, new, now, gone=gone)
     delete_failure = yield from delete_pods(uid, gone, now, are_expected=True)
@@ -254,7 +259,9 @@ def _count_unexpected_deletion(memory: DaemonSetMemory, event: WatchEvent) -> Da
     if pod is None:
         return memory
     expected: Expectations | None = memory.get(controller_uid_of(pod))
-    if expected is None or not expected.deletions or pod.metadata.uid in expected.deletions:
+    if expected is None or expected.is_exact:
+        return memory
+    if not expected.deletions or pod.metadata.uid in expected.deletions:
         return memory
     lowered = evolve(expected, deletions=expected.deletions[1:], forgotten=expected.deletions[0])
     return memory.set(controller_uid_of(pod), lowered)

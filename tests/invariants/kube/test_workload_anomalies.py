@@ -1,5 +1,7 @@
 """The model shows defects of real controllers, which only their own hunts report."""
 
+import json
+
 import pytest
 from attrs import evolve
 
@@ -7,6 +9,7 @@ from wavetank.core.defects.bank import defect_named
 from wavetank.core.defects.source_edit import SourceEdit, apply_edits
 from wavetank.core.extensions import invariants_for
 from wavetank.core.runs.run import Run
+from wavetank.core.traces.trace_file import dump_trace, load_trace
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.kube.oracle.revisions import revision_matches_template
 from wavetank.model.api.codec import encode
@@ -14,10 +17,12 @@ from wavetank.model.api.controller_revision import ControllerRevision
 from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.assembled.kube import KUBE
-from wavetank.model.cluster.config import web_deployment
-from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.cluster.config import KubeConfig, web_deployment
+from wavetank.model.cluster.present_rules import with_present_rules
+from wavetank.report.viewer.session import empty_trace
 from wavetank.search.generation.clusters import GeneratedCluster
 from wavetank.search.scenarios.player import ScenarioPlayer
+from wavetank.stateful.options.trace_defaults import defaults_of_trace
 
 BREAK = "hold job-controller/Job; break_watch job-controller/Job"
 RECREATE = "delete_object Job; settle; apply Job; settle; release; settle"
@@ -172,7 +177,26 @@ def test_the_next_status_report_repairs_a_taint_whose_update_was_dropped():
     assert not run.findings
 
 
-@pytest.mark.parametrize("flag", ["cordon-taint-skips-retry", "daemonset-counts-deletions"])
-def test_a_flag_that_became_the_default_is_rejected_with_its_fix(flag):
-    with pytest.raises(ValueError, match=f"remove '{flag}'"):
-        evolve(defect_named("H20").config, flags=FrozenMap({flag: 1}))
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("anomaly", "script", "flag"),
+    [
+        ("D22", f"{SURPLUS}; {STALE_ROLLOUT}", "daemonset-counts-deletions"),
+        ("H20", SCRIPTS["H20"], "cordon-taint-skips-retry"),
+    ],
+)
+def test_a_trace_before_format_16_keeps_a_flag_off(anomaly, script, flag):
+    run = play_anomaly_script(anomaly, script, anomaly, flags_off=(flag,))
+    assert not run.findings
+    trace = evolve(empty_trace("kube", run.config), actions=tuple(run.actions))
+    data = json.loads(dump_trace(trace))
+    del data["config"]["flags_off"]
+    data["invariant"] = defect_named(anomaly).breaks[0]
+    old = load_trace(json.dumps(data | {"version": 15}), "a trace")
+    assert old.config == run.config
+    assert load_trace(dump_trace(old), "a trace").config == run.config
+    assert defaults_of_trace(old).with_gates_and_flags(KubeConfig()).flags_off == (flag,)
+    assert not with_present_rules(old.config).flags_off
+    assert not load_trace(json.dumps(data), "a trace").config.flags_off
+    data["config"]["flags"][flag] = 1
+    assert not load_trace(json.dumps(data | {"version": 15}), "a trace").config.flags_off

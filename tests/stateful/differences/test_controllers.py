@@ -3,7 +3,9 @@
 import pytest
 from attrs import evolve
 
+from tests.checks import small_inputs as small
 from tests.stateful.differences.runs import warnings_of, workload
+from tests.stateful.test_node_rules import app
 from wavetank.stateful.differences import controllers
 from wavetank.stateful.differences.history import RunHistory
 
@@ -43,3 +45,29 @@ def test_a_compacted_write(start, is_met, monkeypatch):
     for revision in (before.store.revision + 1, store.revision):
         compacted = evolve(cluster.state, store=store.compact(revision))
         assert any(controllers.bursts_of_pods(RunHistory(before, compacted))) is is_met
+
+
+@pytest.mark.filterwarnings("ignore:request-rate-limit")
+def test_a_burst_of_updates_counts_only_those_of_a_controller(start, is_met, monkeypatch):
+    monkeypatch.setattr(controllers, "MAX_UPDATES_AT_ONCE", 2)
+    cluster = start(small.node("n1"), workload(replicas=3))
+    if is_met:
+        assert cluster.inject("cut_node", "n1")
+    else:
+        for pod in cluster.state.pods_of("db"):
+            patch = {"metadata": {"labels": {"seen": "yes"}}}
+            assert cluster.kubectl.patch(f"pod/{pod.metadata.name}", patch)
+    cluster.run_for(70)
+    assert ("updated over 2 Pod objects" in warnings_of(cluster)) is is_met
+
+
+@pytest.mark.filterwarnings("ignore:retry-rate-limit")
+def test_a_burst_of_retries(start, is_met, monkeypatch):
+    monkeypatch.setattr(controllers, "MAX_REJECTED_AT_ONCE", 1)
+    quota = small.obj("ResourceQuota", "few", spec={"hard": {"pods": "2"}})
+    cluster = start(quota, workload(), app("web")[0])
+    assert cluster.kubectl.scale("db", 2)
+    cluster.run_for(0 if is_met else 5)
+    assert cluster.kubectl.scale("web", 2)
+    cluster.run_for(5)
+    assert ("retries only ten a second" in warnings_of(cluster)) is is_met

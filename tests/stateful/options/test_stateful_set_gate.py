@@ -91,5 +91,5 @@ def test_a_trace_keeps_the_gate_under_which_it_was_saved(version, flags, is_on):
     trace = load_trace(json.dumps(data), "a trace")
     assert (GATE in trace.config.feature_gates) == is_on
     assert (
-        GATE in defaults_of_trace(trace).with_feature_gates(KubeConfig()).feature_gates
+        GATE in defaults_of_trace(trace).with_gates_and_flags(KubeConfig()).feature_gates
     ) == is_on

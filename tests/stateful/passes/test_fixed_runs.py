@@ -50,7 +50,7 @@ def test_the_only_assertion_must_be_reached_unless_it_is_inherited():
 
     with pytest.raises(NothingTested, match=r"never reached an assertion \(test_fixed_runs.py"):
         run_test(Never)
-    assert "has_members held" in run_test(Heir, is_verbose=False)
+    assert "Heir (raft): 1 run" in run_test(Heir)
 
 
 def test_a_violation_in_a_run_with_the_fixed_seed_is_reported():

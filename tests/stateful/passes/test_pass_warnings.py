@@ -200,6 +200,16 @@ PLAIN_TESTS = {
     "assert all(pod.status.ready for pod in pods)": (FAILS, r"test_it.py:\d+ never matched"),
     "def pods(): return cluster.state.objects('Pod', labels={'app': 'wbe'})\n"
     "for pod in pods():\n    assert pod.status.ready": (FAILS, "never matched"),
+    "def check(pod): assert pod.status.ready\n"
+    "for pod in cluster.state.objects('Pod', labels={'app': 'wbe'}):\n    check(pod)": (
+        FAILS,
+        "never matched",
+    ),
+    "assert len(cluster.state.objects('Pod', labels={'app': 'wbe'})) < 1": (PASSES, ""),
+    "assert (not cluster.state.nodes, 'no nodes')": (FAILS, "remove the parentheses"),
+    "assert [node.kind == 'Pod' for node in cluster.state.nodes]": (FAILS, r"use all\(\)"),
+    "cluster.state.clock < 0 or len(cluster.state.nodes) > 9": (FAILS, "add assert"),
+    "cluster.state.clock < 0 or cluster.run_for(1)": (PASSES, ""),
     "for pod in cluster.state.objects('Pod', labels={'app': 'old'}):\n    pytest.fail('left')": (
         PASSES,
         "",

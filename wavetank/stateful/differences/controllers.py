@@ -5,17 +5,29 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator
 
+from wavetank.invariants.kube.oracle.names import (
+    KUBELET_PREFIX,
+    SCHEDULER_PROCESS,
+    is_built_in_process,
+)
 from wavetank.manifests.inventory.workloads import pod_selector_of
-from wavetank.model.api.meta import controller_of, is_deleting, key_of
+from wavetank.model.api.meta import condition, controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.selectors import matches
 from wavetank.model.cluster.hash_selectors import selects_by_hash
 from wavetank.model.controllers.new_replica_set import POD_TEMPLATE_HASH_LABEL
+from wavetank.model.controllers.replica_set import REPLICA_FAILURE
 from wavetank.model.grouping import group_pairs
 from wavetank.stateful.differences.history import RunHistory
 
 MAX_PODS_AT_ONCE = 130
 """The pods that a real controller creates or deletes in 5 s: a burst of 30, then 20 a second."""
+
+MAX_UPDATES_AT_ONCE = 230
+"""The requests of a real controller in 10 s."""
+
+MAX_REJECTED_AT_ONCE = 15
+"""The keys that a real work queue retries ten times in 5 s: a burst of 100, then ten a second."""
 
 _POD_OWNER_KINDS = ("ReplicaSet", "ReplicationController", "StatefulSet", "DaemonSet", "Job")
 
@@ -34,6 +46,42 @@ def bursts_of_pods(history: RunHistory) -> Iterator[str]:
         yield (
             f"over {MAX_PODS_AT_ONCE} pods were created or deleted at once; a real controller "
             "handles 20 a second, so allow for that in deadlines"
+        )
+
+
+def bursts_of_updates(history: RunHistory) -> Iterator[str]:
+    """Yield a cause if one built-in controller updated too many objects in one second."""
+    if history.most_updates_between_leases() <= MAX_UPDATES_AT_ONCE:
+        return  # this spares the replay
+    bursts: defaultdict[tuple[str, str, int], set[str]] = defaultdict(set)
+    for plane, event in history.events:
+        if event.verb == "updated" and _is_in_controller_manager(event.by):
+            bursts[event.by, event.kind, plane.clock].add(event.uid)
+    for kind in {kind for (_, kind, _), uids in bursts.items() if len(uids) > MAX_UPDATES_AT_ONCE}:
+        yield (
+            f"a controller updated over {MAX_UPDATES_AT_ONCE} {kind} objects at once; a real one "
+            "sends 20 requests a second, so allow for that in deadlines"
+        )
+
+
+def _is_in_controller_manager(process: str) -> bool:
+    is_own_program = process.startswith((KUBELET_PREFIX, SCHEDULER_PROCESS))
+    return is_built_in_process(process) and not is_own_program
+
+
+def bursts_of_retries(history: RunHistory) -> Iterator[str]:
+    """Yield a cause if too many ReplicaSets began to retry their pods in one second."""
+    bursts: defaultdict[int | None, set[str]] = defaultdict(set)
+    for old, new in history.writes("ReplicaSet"):
+        failure = condition(new.status.conditions, REPLICA_FAILURE)
+        if failure is None or old is None:
+            continue
+        if condition(old.status.conditions, REPLICA_FAILURE) is None:
+            bursts[failure.last_transition_time].add(new.metadata.uid)
+    if any(len(each) > MAX_REJECTED_AT_ONCE for each in bursts.values()):
+        yield (
+            f"the pods of over {MAX_REJECTED_AT_ONCE} ReplicaSets were rejected at once; a real "
+            "controller retries only ten a second, so allow for that in deadlines"
         )
 
 

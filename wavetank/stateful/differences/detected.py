@@ -26,6 +26,22 @@ DETECTED = (
         controllers.bursts_of_pods,
     ),
     Difference(
+        "request-rate-limit",
+        "Has a built-in controller update over 230 objects of one kind in one second",
+        "Has no client rate limit",
+        "Sends 20 requests a second from each controller, after a burst of 30",
+        "kube-controller-manager --kube-api-qps",
+        controllers.bursts_of_updates,
+    ),
+    Difference(
+        "retry-rate-limit",
+        "Has the pods of over 15 ReplicaSets rejected in one second",
+        "Limits only the [retries](kubernetes-model.md#retries) of each key",
+        "Also retries at most ten keys a second, after a burst of 100",
+        "k8s.io/client-go/util/workqueue",
+        controllers.bursts_of_retries,
+    ),
+    Difference(
         "uncompiled-cel",
         "Has a CEL expression that wavetank cannot compile, in a policy, a webhook, a device "
         "selector or an initial CustomResourceDefinition. An object from a dump does not count.",

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from functools import cached_property
 from itertools import chain
@@ -21,7 +22,7 @@ class RunHistory:
     """What happened between the states ``start`` and ``end``.
 
     - ``initial``: the objects that the test began with, unless an earlier run has checked them.
-    - ``run``: the run itself, without which there are no ``admitted_writes``.
+    - ``run``: the run itself, without which there are no ``events``.
     """
 
     def __init__(
@@ -35,7 +36,8 @@ class RunHistory:
         self.start = start
         self.end = end
         self.initial = initial
-        self._writes = group_by(_read_writes(start, end), lambda write: write[1].kind)
+        self._all_writes = list(_read_writes(start, end))
+        self._writes = group_by(self._all_writes, lambda write: write[1].kind)
 
     def writes(self, kind: str) -> Sequence[tuple[Any, Any]]:
         """Return each written object of a kind, before and after. A creation has None before."""
@@ -45,22 +47,42 @@ class RunHistory:
         """Return the objects of a kind at the start, and each of their later versions."""
         return chain(self.start.stored_objects(kind), (new for _, new in self.writes(kind)))
 
+    def most_updates_between_leases(self) -> int:
+        """Return the most objects of a kind that were updated without any write of a Lease.
+
+        A write has no timestamp, but the renewal of a Lease suggests that time has passed.
+        """
+        most = 0
+        updated: defaultdict[str, set[str]] = defaultdict(set)
+        for old, new in self._all_writes:
+            if new.kind == "Lease":
+                updated.clear()
+            elif old is not None:
+                updated[new.kind].add(new.metadata.uid)
+                most = max(most, len(updated[new.kind]))
+        return most
+
     @cached_property
-    def admitted_writes(self) -> list[tuple[ControlPlane, AdmissionAttributes]]:
-        """Each write as admission saw it, with the state before it. This replays the run."""
+    def events(self) -> list[tuple[ControlPlane, ApiEvent]]:
+        """Each write with its writer, and the state before it. This replays the run."""
         run = self._run
         if run is None:
             return []
-        writes = []
+        events = []
         state = run.model.start(run.config)
         for action in run.actions:
             for _, step in run.model.transitions(state, action):
                 plane = control_plane_of(state)
                 for seen in step.observed:
                     if isinstance(seen, ApiEvent):
-                        writes.append((plane, _attributes_of(seen, plane)))
+                        events.append((plane, seen))
                 state = step.state
-        return writes
+        return events
+
+    @cached_property
+    def admitted_writes(self) -> list[tuple[ControlPlane, AdmissionAttributes]]:
+        """Each write as admission saw it, with the state before it."""
+        return [(plane, _attributes_of(event, plane)) for plane, event in self.events]
 
 
 def _attributes_of(event: ApiEvent, plane: ControlPlane) -> AdmissionAttributes:

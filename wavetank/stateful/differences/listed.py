@@ -21,20 +21,6 @@ LISTED = (
         "pkg/kubelet/kubelet.go",
     ),
     Difference(
-        "relabelled-revision",
-        "Relabels a StatefulSet's ControllerRevision",
-        "Removes the revision's owner reference if the selector no longer matches",
-        "Keeps the owner reference",
-        "pkg/controller/statefulset",
-    ),
-    Difference(
-        "all-nodes-unreachable",
-        "Has two or more nodes, all unreachable for five minutes",
-        "Evicts no pod",
-        "May taint one node, and evict its pods",
-        "pkg/controller/nodelifecycle",
-    ),
-    Difference(
         "late-dependent",
         "Creates a dependent during its owner's foreground deletion",
         "Deletes the dependent",
@@ -61,13 +47,6 @@ LISTED = (
         "Follows the wall clock",
         "May start a Job on the wrong day",
         "robfig/cron",
-    ),
-    Difference(
-        "rollback-annotation",
-        "Sets `deprecated.deployment.rollback.to` to a value that is not a number",
-        "Rolls back to the previous revision",
-        "Rejects the request",
-        "pkg/apis/apps/v1/conversion.go",
     ),
     Difference(
         "quota-race",
@@ -126,20 +105,6 @@ LISTED = (
 
 EARLY = (
     Difference(
-        "request-rate-limit",
-        "Writes over 230 objects of one kind between two Lease renewals, such as node heartbeats",
-        "Has no client rate limit",
-        "Sends 20 requests a second from each controller",
-        "kube-controller-manager --kube-api-qps",
-    ),
-    Difference(
-        "retry-rate-limit",
-        "Has the pods of over 15 ReplicaSets rejected in one second",
-        "Limits only the [retries](kubernetes-model.md#retries) of each key",
-        "Also retries at most ten keys a second, after a burst of 100",
-        "k8s.io/client-go/util/workqueue",
-    ),
-    Difference(
         "equal-priority",
         "Frees room for only one of two pending pods with equal priority and different owners",
         "Follows the order of its queue",
@@ -152,13 +117,6 @@ EARLY = (
         "Respects the anti-affinity",
         "May bind the new pod, and then preempt it too",
         "pkg/scheduler/framework/runtime",
-    ),
-    Difference(
-        "definition-back-off",
-        "Has a deleted CustomResourceDefinition that waits over ten minutes for its objects",
-        "Removes the definition with its last object",
-        "Backs off, after polling every 5 s at first",
-        "k8s.io/apiextensions-apiserver/pkg/controller/finalizer",
     ),
 )
 """These only make the model recover earlier, so they can make a missed deadline pass."""

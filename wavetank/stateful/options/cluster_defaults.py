@@ -27,18 +27,21 @@ class ClusterDefaults:
     """The steps of a set-up that differ for the trace of an earlier release.
 
     These are the steps of a new run. ``trace_defaults.py`` overrides them for a replay, which also
-    has the ``feature_gates`` of its trace.
+    has the ``feature_gates`` and the ``flags_off`` of its trace.
     """
 
     feature_gates: FrozenMap[str, bool] = field(default=FrozenMap(), kw_only=True)
+    flags_off: tuple[str, ...] = field(default=(), kw_only=True)
 
-    def with_feature_gates(self, config: Any) -> Any:
-        """Return ``config`` with those of these gates that it does not state."""
+    def with_gates_and_flags(self, config: Any) -> Any:
+        """Return ``config`` with those of these gates and flags that it does not state."""
         cluster = cluster_config(config)
-        if cluster is None or not self.feature_gates:
+        if cluster is None or not (self.feature_gates or self.flags_off):
             return config
         return with_cluster_config(
-            config, feature_gates=self.feature_gates.update(cluster.feature_gates)
+            config,
+            feature_gates=self.feature_gates.update(cluster.feature_gates),
+            flags_off=tuple(each for each in self.flags_off if each not in cluster.flags),
         )
 
     def with_rules(self, config: Any) -> Any:

@@ -49,9 +49,9 @@ def defaults_of_trace(trace: Trace, given: object = None) -> ClusterDefaults:
     if cluster is None:
         return PRESENT_DEFAULTS
     defaults = _defaults_of_format(trace, cluster, given)
-    return (
-        evolve(defaults, feature_gates=cluster.feature_gates) if cluster.feature_gates else defaults
-    )
+    if not cluster.feature_gates and not cluster.flags_off:
+        return defaults
+    return evolve(defaults, feature_gates=cluster.feature_gates, flags_off=cluster.flags_off)
 
 
 def _defaults_of_format(trace: Trace, cluster: KubeConfig, given: object) -> ClusterDefaults:

@@ -73,11 +73,13 @@ def _meanings_of(value: ast.expr, tree: SourceTree) -> Iterator[Emptiness]:
             yield from _meanings_of(outer, tree)
         case ast.For(body=body) if any(map(is_failure, body)):
             yield Emptiness.EXPECTED
-        case ast.For() if any(map(is_check, ast.walk(parent))):
+        case ast.For() if _reaches_check(parent, tree):
             yield Emptiness.VACUOUS
         case ast.UnaryOp(ast.Not()) | ast.Compare(ops=[ast.NotIn() | ast.Is() | ast.IsNot()]):
             yield Emptiness.EXPECTED
         case ast.Compare(left, comparators=[right]) if _is_empty(left) or _is_empty(right):
+            yield Emptiness.EXPECTED
+        case ast.Compare(left, [ast.Lt()], [ast.Constant(1)]) if left is value:
             yield Emptiness.EXPECTED
         case ast.If(test) | ast.IfExp(test) | ast.While(test) if test is value:
             yield Emptiness.EXPECTED
@@ -91,6 +93,20 @@ def _meanings_of(value: ast.expr, tree: SourceTree) -> Iterator[Emptiness]:
         case ast.NamedExpr(ast.Name(name)):
             for use in (parent, *_reads_of(name, parent.value, tree)):
                 yield from _meanings_of(use, tree)
+
+
+def _reaches_check(loop: ast.For, tree: SourceTree) -> bool:
+    """Return whether a loop has an assertion, or calls a function of its file that has one."""
+    nodes = [node for statement in loop.body for node in ast.walk(statement)]
+    called = {
+        last_name(each.value.func)
+        for each in nodes
+        if isinstance(each, ast.Expr) and isinstance(each.value, ast.Call)
+    }
+    for each in tree.nodes:
+        if isinstance(each, ast.FunctionDef) and each.name in called:
+            nodes += ast.walk(each)
+    return any(map(is_check, nodes))
 
 
 def _reads_of(name: str, value: ast.expr | None, tree: SourceTree) -> Iterator[ast.Name]:

@@ -182,7 +182,7 @@
     custom_1.34: {custom-stored-and-typed: [12]}
 - kubernetes: Polls for the last object of a terminating CustomResourceDefinition, so it finalizes the definition seconds later.
   model: Finalizes it at once.
-  listed: definition-back-off
+  harmless: The next poll follows within 5 s. The model has the longer back-offs between the polls.
   recordings:
     fresh/apiserver_2750: {definitions-2750-61: [17, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34]}
 - kubernetes: Leaves a pod without a phase if a status update omits it.
@@ -218,11 +218,11 @@
   harmless: The model writes the same values later, and scales the same ReplicaSets.
   recordings:
     fresh/workloads: {deployments-own-name-unseen-0009: [0], deployments-begins-empty-0012: [1]}
-- kubernetes: Keeps a non-numeric revision, and rejects such a rollback.
+- kubernetes: Keeps a ReplicaSet's non-numeric revision.
   model: Treats it as 0.
-  listed: rollback-annotation
+  harmless: Only the annotation differs, and no client writes such a value.
   recordings:
-    fresh/workloads: {deployments-annotated-with-nonsense-0011: [1], deployments-back-to-nonsense-0008: [1]}
+    fresh/workloads: {deployments-annotated-with-nonsense-0011: [1]}
 - kubernetes: Adopts a pod by a patch, which cannot conflict.
   model: Waits for its cache.
   harmless: The model adopts the pod later, never sooner.
@@ -274,8 +274,8 @@
   recordings:
     infrastructure_1.34: {owners-latecomer-0064: [1]}
 - kubernetes: May taint one node for eviction as all become unreachable.
-  model: Taints none.
-  listed: all-nodes-unreachable
+  model: Taints none, because this replay has no `heartbeat_age`.
+  harmless: It is a race, and a machine tries both outcomes.
   recordings:
     infrastructure_1.34: {nodes-all-silent-0005: [2]}
 

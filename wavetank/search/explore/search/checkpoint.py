@@ -26,7 +26,6 @@ from wavetank.core.errors import BadInput
 from wavetank.core.platforms import require_posix
 from wavetank.core.traces.former_names import present_name
 from wavetank.model.api.stateful_set import MAX_UNAVAILABLE_GATE
-from wavetank.model.client.flags import CORRECTED_FLAGS
 from wavetank.model.cluster.legacy_switches import REMOVED_GATE_FLAG
 from wavetank.search.explore.search.parent_log import RECORD_STRUCT, Frontier, ParentLog
 from wavetank.version import __version__
@@ -114,7 +113,7 @@ class Checkpoint:
                 for name in header["about"]["invariants"]
             ]
         if header.get("version", 1) < FIRST_VERSION_WITH_STATED_GATE:
-            _migrate_flags(_cluster_of(header["about"]), _cluster_of(self.about))
+            _state_former_defaults(_cluster_of(header["about"]), _cluster_of(self.about))
         self.inherited, self.inherited_from = header.get("inherited", (0, ""))
         release = header.get("wavetank", "0.1.0")
         differing = _differing_keys(header["about"], self.about)
@@ -217,20 +216,20 @@ def _cluster_of(about: dict[str, Any]) -> dict[str, Any]:
     return {}
 
 
-def _migrate_flags(saved: dict[str, Any], wanted: dict[str, Any]) -> None:
+def _state_former_defaults(saved: dict[str, Any], wanted: dict[str, Any]) -> None:
     """Update a saved configuration as the reader of traces updates that of ``--after``.
 
     No verdict rests on this, because the search of an earlier release is always repeated.
     """
     match saved:
-        case {"flags": dict(flags)}:
-            for name in CORRECTED_FLAGS:
-                flags.pop(name, None)
-            if flags.pop(REMOVED_GATE_FLAG, None) is not None:
-                saved.get("feature_gates", {}).pop(MAX_UNAVAILABLE_GATE, None)
+        case {"flags": dict(flags)} if REMOVED_GATE_FLAG in flags:
+            del flags[REMOVED_GATE_FLAG]
+            saved.get("feature_gates", {}).pop(MAX_UNAVAILABLE_GATE, None)
     match wanted:
         case {"feature_gates": dict(gates)} if gates.get(MAX_UNAVAILABLE_GATE):
             saved.setdefault("feature_gates", {}).setdefault(MAX_UNAVAILABLE_GATE, True)
+    if "flags_off" in wanted:
+        saved["flags_off"] = wanted["flags_off"]
 
 
 def _differing_keys(saved: dict[str, Any], wanted: dict[str, Any]) -> list[str]:
