@@ -92,15 +92,15 @@ def seconds_until_expiry(memory: ExpectationsByOwner, uid: str) -> int | None:
 
 
 def create_pods(
-    uid: Uid, pods: Sequence[Pod], now: int, *, gone: Sequence[Pod] = ()
+    uid: Uid, pods: Sequence[Pod], now: int, *, gone: Sequence[Pod] = (), is_exact: bool = False
 ) -> Program[Effect, Any, Response | None]:
     """Create pods in slow-start batches of 1, 2, 4, ..., stopping after a batch with a failure.
 
     This keeps an owner whose pods are all rejected from flooding the API server. Return the failed
     response, if any. ``gone`` lists pods that will be deleted next; their deletions are recorded as
-    expected now.
+    expected now. ``is_exact`` is the field of :class:`Expectations`.
     """
-    yield from _set_expectations(uid, len(pods), gone, now)
+    yield from _set_expectations(uid, len(pods), gone, now, is_exact=is_exact)
     failed = None
     for sent, pod in enumerate(pods, 1):
         made: Response = yield Create(pod)
@@ -145,12 +145,14 @@ def delete_pods(
 
 
 def _set_expectations(
-    uid: str, creations: int, gone: Sequence[Pod], now: int
+    uid: str, creations: int, gone: Sequence[Pod], now: int, *, is_exact: bool = False
 ) -> Program[Effect, Any, None]:
     """Expect ``creations`` new pods for the owner, and the deletion of ``gone``."""
     memory: ExpectationsByOwner = yield Recall()
-    before, uids = memory.get(uid, Expectations()), tuple(pod.metadata.uid for pod in gone)
-    yield Remember(memory.set(uid, evolve(before, creations=creations, deletions=uids, since=now)))
+    before = memory.get(uid, Expectations())
+    uids = tuple(pod.metadata.uid for pod in gone)
+    expected = evolve(before, creations=creations, deletions=uids, since=now, is_exact=is_exact)
+    yield Remember(memory.set(uid, expected))
 
 
 def _lower_expectations(

@@ -216,11 +216,9 @@ def _sync_nodes(
         return None
     uid = owner.metadata.uid
     now = view.now
-    if not view.flag(COUNTED_DELETIONS_FLAG):
-        memory = yield Recall()
-        yield Remember(memory.set(uid, evolve(memory.get(uid, Expectations()), is_exact=True)))
+    is_exact = not view.flag(COUNTED_DELETIONS_FLAG)
     new = [new_pod(owner, hashed, node) for node in nodes]
-    create_failure = yield from create_pods(uid, new, now, gone=gone)
+    create_failure = yield from create_pods(uid, new, now, gone=gone, is_exact=is_exact)
     delete_failure = yield from delete_pods(uid, gone, now, are_expected=True)
     return create_failure or delete_failure
 
