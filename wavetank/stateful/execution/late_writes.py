@@ -33,9 +33,7 @@ class HeldWrite:
             self.call, second=second, steps=steps, result=NOT_RETURNED, injected=[], answered=None
         )
 
-    def arrive(
-        self, execution: Execution[Any], record: CallRecord, when: When, *, is_short: bool
-    ) -> None:
+    def arrive(self, execution: Execution[Any], record: CallRecord, when: When) -> None:
         """Perform it for nobody, before or after another call, and record its result.
 
         Before a call, the user's invariants must wait: a rule may have recorded what it will do.
@@ -44,4 +42,4 @@ class HeldWrite:
         checks = execution.checks.unchecked if when is When.BEFORE else execution.checks.as_one_step
         kubectl = execution.kubectl
         with checks(), kubectl.for_other_client(), kubectl.expecting_rejections():
-            record.note_result(self.send(), kubectl.error, is_short=is_short)
+            record.note_result(self.send(), kubectl.error, is_short=True)
