@@ -108,7 +108,7 @@ def _sync_deployment(view: View, key: str, *, in_full: bool) -> Reconciling:
     if in_full and new is not None:
         annotated = with_revision(deployment, max(revision_of(new), next_revision(owned, new)))
         if annotated != deployment:
-            yield view.update(annotated)
+            yield view.update_status(annotated)  # an update would raise the generation
             return None
     rollout = RolloutReplicaSets.of(
         _replica_set_size(new) if new else None,

@@ -32,6 +32,7 @@ from wavetank.invariants.kube.oracle.rollouts import (
     retained_replica_sets,
 )
 from wavetank.invariants.plurals import format_count
+from wavetank.invariants.reference.oracle.deployment_syncs import only_annotates
 from wavetank.invariants.reference.oracle.monitors import (
     applied_to,
     object_sent,
@@ -66,6 +67,8 @@ def deployment_status_sums_replicasets(nothing: None, seen: Asked) -> Generator[
         owner is None
         or owner.status.collision_count != cached_status(seen, Deployment).collision_count
     ):
+        return
+    if only_annotates(seen.request, seen.view.get(Deployment, str(seen.key))):
         return
     if is_deleting(owner) or selects_cached_orphan(seen.view, owner, ReplicaSet):
         return
@@ -109,6 +112,8 @@ def deployment_progressing_condition_is_accurate(
     previous = progressing_condition(cached.status)
     if updated.status.collision_count != cached.status.collision_count:
         return  # this write updates nothing else
+    if only_annotates(seen.request, cached):
+        return
     if condition.reason in (CREATED, CREATE_FAILED):
         sets = retained_replica_sets(seen.view, cached)
         if not any(has_current_template(rs, cached) and not is_deleting(rs) for rs in sets):

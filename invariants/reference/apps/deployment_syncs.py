@@ -31,6 +31,7 @@ from wavetank.invariants.reference.oracle.deployment_syncs import (
     ROLLBACK_ANNOTATION,
     DeploymentSync,
     annotated_number,
+    deployment_updates,
     finished_deployment_sync,
     revision_number,
 )
@@ -42,7 +43,7 @@ from wavetank.invariants.reference.oracle.workload_syncs import (
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.workloads import Deployment, ReplicaSet
-from wavetank.model.apiserver.requests import Create, Delete, Get, Update, UpdateStatus
+from wavetank.model.apiserver.requests import Create, Delete, Get, UpdateStatus
 from wavetank.model.client.flags import FULL_STATUS_FLAG
 from wavetank.model.client.observed import ReconcileRan
 from wavetank.model.evolve import evolve
@@ -371,7 +372,8 @@ def deployment_updated_only_for_revision_or_rollback(
 
     A rollback restores that revision's template and annotations, and waits while it is paused.
     """
-    owner, updates = sync.owner, responses_to_request_type(sync.answers, Update, Deployment.kind)
+    owner = sync.owner
+    updates = deployment_updates(sync.answers, owner)
     if sync.rolls_back and not updates:
         yield f"{seen.sentence()}, but ignores the annotation that requests a rollback"
     for each in updates:

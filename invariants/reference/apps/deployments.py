@@ -29,6 +29,7 @@ from wavetank.invariants.kube.oracle.rollouts import (
     rollout_bounds,
 )
 from wavetank.invariants.plurals import format_count
+from wavetank.invariants.reference.oracle.deployment_syncs import only_annotates
 from wavetank.invariants.reference.oracle.monitors import applied_to, object_sent, synced_object
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
@@ -257,7 +258,7 @@ def deployment_propagates_min_ready_seconds(owner: Deployment, seen: Asked) -> I
     """A Deployment's minReadySeconds is copied to its new ReplicaSet before the status is
     written.
     """
-    if not seen.first or is_deleting(owner):
+    if not seen.first or is_deleting(owner) or only_annotates(seen.request, owner):
         return
     sets = seen.view.managed_by(ReplicaSet, owner.metadata.uid)
     wanted = owner.spec.min_ready_seconds

@@ -114,9 +114,23 @@ def _build_deployment_sync(sync: ControllerSync) -> DeploymentSync | None:
         old=[rs for rs in sets if rs is not new],
         requested={rs.metadata.name: rs for rs in (*sets, *updated)},
         rolls_back=is_live and wants_rollback and not owner.spec.paused,
-        manages_replica_sets=is_live and not responses_to_request_type(answers, Update, owner.kind),
+        manages_replica_sets=is_live and not deployment_updates(answers, owner),
         creates=bool(responses_to_request_type(answers, Create, ReplicaSet.kind)),
         has_failed=any(
             is_failed_request(e) for e in answers if not isinstance(e.request, UpdateStatus)
         ),
     )
+
+
+def only_annotates(request: Any, cached: Any) -> bool:
+    """Return whether a request is the status update that records a Deployment's revision."""
+    return (
+        isinstance(request, UpdateStatus)
+        and request.obj.metadata.annotations != cached.metadata.annotations
+    )
+
+
+def deployment_updates(answers: tuple[Answered, ...], cached: Deployment) -> list[Any]:
+    """Return the answers to the requests that change more of a Deployment than its status."""
+    updates = responses_to_request_type(answers, Update, Deployment.kind)
+    return updates + [each for each in answers if only_annotates(each.request, cached)]
