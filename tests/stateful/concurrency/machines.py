@@ -2,6 +2,7 @@
 
 from tests.stateful.apps import counterexample, run_test
 from wavetank.core.output.brief import briefly
+from wavetank.core.traces.trace_file import dump_trace, load_trace
 from wavetank.stateful import EtcdMachine, RunbookMachine, procedure
 
 
@@ -34,6 +35,12 @@ def failure_of(body, base=Etcd, **options):
 
 def summary_of(body, base=Etcd, **options):
     return run_test(machine_of(body, base, **options), is_brief=True, is_verbose=False)
+
+
+def replays(trace, body, base=Etcd, **options):
+    """Return whether a trace fails in the same way after it was saved."""
+    saved = load_trace(dump_trace(trace), "trace.json")
+    return machine_of(body, base, **options).replay_trace(saved).outcome == "same"
 
 
 def brief(trace, title):

@@ -1,6 +1,7 @@
 """A client that is cut off goes on running, while nothing gets through to it or from it."""
 
 import time
+from collections import defaultdict
 from functools import partial
 
 import pytest
@@ -14,7 +15,7 @@ from tests.stateful.concurrency.machines import (
     config_map,
     failure_of,
     interruptions,
-    machine_of,
+    replays,
     summary_of,
 )
 from wavetank import ControlPlaneConfig
@@ -96,23 +97,80 @@ def outcomes(call, base=Etcd, cut_off=30):
 
 
 class Hosted(FullMachine):
-    control_plane = ControlPlaneConfig()
+    control_plane = ControlPlaneConfig(hosts=1)
     start_converged = True
     faults = {}
     built_in_rules = False
+    vary = ()
+    default_examples = 1
+
+
+QUICK_OR_SLOW = {(True, 0), (False, 1), (False, 30)}
 
 
 @pytest.mark.parametrize(
-    ("base", "call", "seconds"),
+    ("base", "call", "expected"),
     [
-        (Etcd, lambda self: self.etcd_client(timeout=3).get("a"), 3),
-        (Kube, lambda self: self.kubectl.create(config_map("a")), 10),
-        (Hosted, lambda self: self.api_client().create("a"), 10),
+        (Etcd, lambda self: self.etcd_client(timeout=3).get("a"), {(True, 0), (False, 3)}),
+        (Kube, lambda self: self.kubectl.create(config_map("a")), QUICK_OR_SLOW),
+        (Kube, lambda self: self.workers.reboot("n1"), QUICK_OR_SLOW),
     ],
-    ids=["etcd_client", "kubectl", "api_client"],
+    ids=["etcd_client", "kubectl", "workers"],
 )
-def test_a_call_of_each_client_times_out_and_takes_time(base, call, seconds):
-    assert outcomes(call, base) == {(True, 0), (False, seconds)}
+def test_a_call_of_each_client_times_out_and_takes_time(base, call, expected):
+    assert outcomes(call, base) == expected
+
+
+def test_the_clients_of_a_control_plane_time_out_too():
+    found = defaultdict(set)
+
+    def go(self):
+        calls = {
+            "api_client": lambda: self.api_client().create("a"),
+            "etcdctl": self.etcdctl.endpoint_status,
+            "hosts": lambda: self.hosts.reboot(self.hosts.names()[0]),
+        }
+
+        def client():
+            for name, call in calls.items():
+                began = time.time()
+                if not call():
+                    found[name].add(time.time() - began)
+                    return
+
+        self.concurrently(client, pause=0, cut_off=30)
+
+    summary_of(go, Hosted)
+    assert found == {"api_client": {1, 30}, "etcdctl": {5}, "hosts": {1, 30}}
+
+
+def test_a_short_cut_off_can_fail_a_request_quickly():
+    def go(self):
+        assert all(self.concurrently(lambda: self.kubectl.create(config_map("a")), cut_off=5))
+
+    trace = failure_of(go, Kube)
+    assert "its requests fail after 1 s" in brief(trace, "Cause")
+    assert "its requests fail after 1 s" in brief(trace, "Calls")
+    assert replays(trace, go, Kube)
+
+
+@pytest.mark.parametrize("wait", [0, 31])
+def test_a_write_that_a_cut_off_has_timed_out_can_arrive_later(wait):
+    def go(self):
+        def write():
+            for value in ("starting", "running"):
+                while not self.etcd_client().put("state", value):
+                    time.sleep(wait)
+
+        self.concurrently(write, pause=0, cut_off=6)
+        assert self.value("state") == "running"
+
+    if wait:
+        assert "writes that arrive up to 30 s after their timeout" in summary_of(go)
+    else:
+        trace = failure_of(go)
+        assert interruptions(trace) == ["cut off", "late write"]
+        assert replays(trace, go)
 
 
 def test_a_call_with_a_longer_timeout_hangs_until_the_network_returns():
@@ -127,7 +185,7 @@ def test_a_write_can_take_effect_although_its_reply_is_cut_off():
 
     trace = failure_of(go)
     assert "is cut off for 5 s before the reply to etcd.put" in brief(trace, "Cause")
-    assert machine_of(go).replay_trace(trace).outcome == "same"
+    assert replays(trace, go)
 
 
 def test_a_watch_gets_its_events_only_afterwards():

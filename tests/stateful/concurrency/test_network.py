@@ -4,7 +4,7 @@ import time
 from functools import partial
 
 import pytest
-from hypothesis.stateful import rule
+from hypothesis.stateful import invariant, rule
 
 from tests.stateful.apps import counterexample
 from tests.stateful.concurrency.machines import (
@@ -14,9 +14,9 @@ from tests.stateful.concurrency.machines import (
     config_map,
     failure_of,
     interruptions,
+    replays,
     summary_of,
 )
-from wavetank.core.traces.trace_file import dump_trace, load_trace
 from wavetank.etcd import Compare, Put, Range, Txn
 from wavetank.stateful import EtcdMachine
 
@@ -44,7 +44,7 @@ def test_a_request_fails_quickly_or_slowly(call):
         began = self.state.clock
         outcomes.add((bool(call(self)), self.state.clock - began))
 
-    summary_of(go, Kube, lost_replies=True)
+    assert "fails its call after 1 s or 34 s" in summary_of(go, Kube, lost_replies=True)
     assert outcomes == {(True, 0), (False, 1), (False, 34)}
 
 
@@ -60,7 +60,38 @@ def test_a_background_function_goes_on_while_a_request_hangs():
 
         self.concurrently(lead, pause=0)
 
-    assert "the call fails after 34 s" in brief(failure_of(go, Kube, lost_replies=True), "Cause")
+    trace = failure_of(go, Kube, lost_replies=True)
+    assert "the call fails after 34 s" in brief(trace, "Cause")
+    assert replays(trace, go, Kube, lost_replies=True)
+
+
+class Recorder(Kube):
+    """A write is recorded only when its call returns."""
+
+    is_recorded = False
+
+    def write(self):
+        self.kubectl.create(config_map("a"))
+        self.is_recorded = True
+
+    def read(self):
+        for _ in range(2):
+            self.run_for(1)
+
+    @invariant()
+    def nothing_is_unrecorded(self):
+        assert self.is_recorded or not self.state.get("ConfigMap", "a")
+
+
+def test_an_invariant_that_reads_the_model_waits_for_a_call_that_times_out():
+    def alone(self):
+        self.write()
+
+    def with_another(self):
+        self.concurrently(self.write, self.read, pause=0, cut_off=3)
+
+    for go in (alone, with_another):
+        assert "nothing_is_unrecorded held" in summary_of(go, Recorder, lost_replies=True)
 
 
 # Late writes.
@@ -88,14 +119,14 @@ def put_if_unchanged(self, value):
     return written and written.succeeded
 
 
-def test_a_write_that_timed_out_overwrites_later_ones(tmp_path):
+def test_a_write_that_timed_out_overwrites_later_ones():
     def go(self):
         write_twice(put, 1, self)
 
     trace = failure_of(go, lost_replies=True)
     assert interruptions(trace) == ["lost request", "late write"]
     assert "arrives late after etcd.put('state', 'running')" in brief(trace, "Cause")
-    assert load_trace(dump_trace(trace)).machine.calls == trace.machine.calls
+    assert replays(trace, go, lost_replies=True)
 
 
 @pytest.mark.parametrize(("write", "wait"), [(put_if_unchanged, 1), (put, 31)])
@@ -127,7 +158,22 @@ def test_a_late_patch_needs_a_resource_version(is_conditional):
     if is_conditional:
         assert "writes that arrive" in summary_of(go, Kube, lost_replies=True)
     else:
-        assert interruptions(failure_of(go, Kube, lost_replies=True))[-1] == "late write"
+        trace = failure_of(go, Kube, lost_replies=True)
+        assert interruptions(trace)[-1] == "late write"
+        assert replays(trace, go, Kube, lost_replies=True)
+
+
+def test_a_write_can_be_late_after_a_slow_failure_and_if_it_would_be_rejected_now():
+    def go(self):
+        if not self.kubectl.create(config_map("lock")):
+            return
+        began = self.state.clock
+        self.kubectl.create(config_map("lock"))
+        if self.kubectl.last_error.code == 504 and self.state.clock - began > 1:
+            self.kubectl.delete("configmap/lock")
+            assert not self.state.get("ConfigMap", "lock")
+
+    assert interruptions(failure_of(go, Kube, lost_replies=True)) == ["lost request", "late write"]
 
 
 def test_kubectl_sends_no_late_write_if_it_has_nothing_to_change():
@@ -212,7 +258,38 @@ def test_a_lag_is_combined_with_another_order_of_clients():
 
         self.concurrently(read, lambda: self.etcd_client().put("a", "1"), pause=0)
 
-    assert "lagging follower" in interruptions(failure_of(go))
+    trace = failure_of(go)
+    assert "lagging follower" in interruptions(trace)
+    assert "the follower has yet to apply the last write" in brief(trace, "Cause")
+    assert replays(trace, go)
+
+
+def test_a_pass_names_a_lag_that_only_another_order_has():
+    def go(self):
+        etcd = self.etcd_client()
+        self.concurrently(lambda: local_count(etcd), lambda: etcd.put("a", "1"), pause=0)
+
+    summary = summary_of(go)
+    assert "with an interruption and a lagging follower" in summary
+    assert "a healthy follower is at most 0.1 s behind" in summary
+
+
+@pytest.mark.parametrize(("is_pinned", "counts"), [(False, {0, 1}), (True, {1})])
+def test_a_client_without_an_endpoint_can_read_from_a_follower(is_pinned, counts):
+    def read(self, _):
+        return local_count(self.etcd_client(endpoint=self.state.leader() if is_pinned else None))
+
+    assert reads_after_a_write(read) == counts
+
+
+def test_a_follower_can_lack_the_end_of_a_lease():
+    def go(self):
+        etcd = self.etcd_client()
+        etcd.put("lock", "mine", etcd.lease_grant(2).id)
+        assert etcd.watch("lock").poll(timeout=5).events
+        assert not etcd.txn([Compare("lock", "value", "mine")]).succeeded
+
+    assert interruptions(failure_of(go)) == ["lagging follower"]
 
 
 # Watches.
@@ -235,7 +312,10 @@ def test_a_watch_that_does_not_resume_can_break():
     def go(self):
         follow(self, resume=False, from_last=False)
 
-    assert interruptions(failure_of(go, lost_replies=True)) == ["broken watch"]
+    trace = failure_of(go, lost_replies=True)
+    assert interruptions(trace) == ["broken watch"]
+    assert "the watch breaks" in brief(trace, "Cause")
+    assert replays(trace, go, lost_replies=True)
     assert "held" in summary_of(go)
 
 
@@ -245,6 +325,17 @@ def test_a_watch_that_goes_on_from_its_revision_misses_nothing(resume):
         follow(self, resume=resume, from_last=not resume)
 
     assert ("broken watches" in summary_of(go, lost_replies=True)) is not resume
+
+
+def test_a_follower_whose_answers_are_lost_gets_the_first_write():
+    def go(self):
+        member = followers(self)[0]
+        self.inject("cut", member, self.state.leader())
+        watch = self.etcd_client(endpoint=member).watch("a")
+        assert self.etcd_client().put("a", "1")
+        assert watch.poll(timeout=5).events
+
+    assert "held" in summary_of(go)
 
 
 @pytest.fixture
@@ -304,7 +395,7 @@ def test_small_answers_equal_those_of_etcd(cluster):
     assert etcd.compact(0)
     assert etcd.watch("a", start_revision=50).poll().revision == etcd.get("a").revision
     assert etcd.lease_time_to_live(etcd.lease_grant(3).id).ttl == 2
-    assert etcd.lease_leases().ids
+    assert etcd.lease_leases().leases
     for prefix in ("a\U0010ffff", "\U0010ffff", "\ud7ff"):
         etcd.put(prefix + "x", "1")
         assert etcd.get(prefix, prefix=True).count == 1

@@ -30,8 +30,9 @@ class Place:
 
     ``second`` is the time for which the call has waited, if the place is ``DURING`` it.
     ``BEFORE`` it, that is the length of a delay, the time for which a lost write may still arrive,
-    or the number of writes that a follower lacks. ``pause`` is the length of a pause, a cut-off or
-    a lag, or the time after which a call fails if its request or reply is lost.
+    or the number of writes that a follower lacks. For a cut-off, it is the time in which requests
+    fail, or 0 if they hang. ``pause`` is the length of a pause, a cut-off or a lag, or the time
+    after which a call fails if its request or reply is lost.
     The call of a client has no arguments, as in ``etcd.put in client 2``.
     """
 
@@ -40,6 +41,10 @@ class Place:
     when: When
     second: int = 0
     pause: int | float = 0
+
+    def without_numbers(self) -> Place:
+        """Return the place before or after its call, without what describes an event there."""
+        return Place(self.call, self.number, self.when)
 
 
 class Interruption(Enum):
@@ -137,7 +142,9 @@ class Injection:
         )
 
     def describe_length(self) -> str:
-        """Return the end of a sentence about a timeout or a lag that has a length, or ""."""
+        """Return the end of a sentence about a timeout, a lag or a cut-off, or ""."""
+        if self.event is Interruption.CUT_OFF and self.place.second:
+            return f"; its requests fail after {self.place.second} s"
         if not self.place.pause:
             return ""
         seconds = format_seconds(self.place.pause)

@@ -6,9 +6,9 @@ from collections.abc import Hashable, Iterable
 from enum import IntEnum
 from typing import NamedTuple, TypeAlias
 
-from attrs import define, evolve, field, frozen
+from attrs import define, field, frozen
 
-from wavetank.core.traces.places import Injection, Interruption, Place, When
+from wavetank.core.traces.places import LOSS_EVENTS, Injection, Interruption, Place, When
 from wavetank.core.variants.restrictions import USER_OPERATIONS
 from wavetank.invariants.plurals import format_count
 from wavetank.model.interface import Action
@@ -112,12 +112,14 @@ class InjectionCounts:
 
     - ``lines``: whether each line has had each kind of event that is possible there.
     - ``keys_left``: the number of key injections that have not been played.
+    - ``timeouts``: the seconds after which a call has failed, unless its caller sets them.
     """
 
     places: set[tuple[str, Place]] = field(factory=set)
     kinds: set[str] = field(factory=set)
     lines: dict[LineEvent, bool] = field(factory=dict)
     keys_left: int = 0
+    timeouts: set[float] = field(factory=set)
 
     def expect(self, groups: Iterable[InjectionGroup]) -> None:
         """Record the lines and the key injections of a call."""
@@ -133,9 +135,9 @@ class InjectionCounts:
     def add(self, rule: str, injection: Injection) -> None:
         """Count an injection that was played."""
         place = injection.place
-        if place.when is not When.DURING:  # its numbers belong to the event
-            place = evolve(place, second=0, pause=0)
-        self.places.add((rule, place))
+        self.places.add((rule, place if place.when is When.DURING else place.without_numbers()))
+        if injection.event in LOSS_EVENTS and place.pause:
+            self.timeouts.add(place.pause)
         self.kinds.add(kind_of(injection))
 
     def describe(self, noun: str = "place") -> str:

@@ -61,7 +61,7 @@ from wavetank.model.etcd.validation import request_validation_error
 from wavetank.model.etcd.watch_stream import WatchCreate, WatchResponse, is_empty_watch_range
 from wavetank.model.semantic_types import MemberId
 from wavetank.stateful.clients.network import Request, breaks_watch, events_get_through
-from wavetank.stateful.clients.stale_reads import stale_reply
+from wavetank.stateful.clients.stale_reads import slowest_member, stale_reply
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.runtime.rule_calls import ClientCall, rule_call, rule_calls
 from wavetank.stateful.runtime.seconds import is_duration
@@ -154,6 +154,7 @@ class EtcdClient:
         self._endpoint = endpoint
         self._timeout = timeout
         self._is_late = False
+        execution.follower_lag.follow(execution)
 
     def put(
         self,
@@ -324,11 +325,10 @@ class EtcdClient:
     ) -> Reply | None:
         """Send a request as the model's client ``name``. Return None if it times out."""
         execution = self._execution
-        if not is_read_only(request):
-            execution.follower_lag.note_write(self._state, execution.time.now)
-        is_local_read = is_serializable(request) and not request_validation_error(request)
-        if is_local_read and (stale := stale_reply(execution, server, request)) is not None:
-            return stale
+        if is_serializable(request) and not request_validation_error(request):
+            asked = server if self._endpoint else slowest_member(execution, server)
+            if (stale := stale_reply(execution, asked, request)) is not None:
+                return stale
         with execution.as_one_step():  # the user's records lack the outcome until the call returns
             call = next_own_call_id(self._state)
             execution.advance(SendOwnRequest(name, server, request), as_is=True)
@@ -479,7 +479,7 @@ class EtcdWatch:
     def _wait_for_news(self, deadline: float) -> None:
         """Also wake up when the member gives up waiting for a leader, which is no step."""
         time = self._execution.time
-        self._end_without_leader(time.now)
+        self._end_without_leader()
         is_waiting = True
         while is_waiting:
             limit = self._leader_deadline
@@ -487,7 +487,7 @@ class EtcdWatch:
                 lambda: self._has_news() or self._leader_deadline != limit,  # noqa: B023
                 min(deadline, limit),
             )
-            self._end_without_leader(time.now)
+            self._end_without_leader()
             is_over = time.now >= deadline or self._execution.checks.is_checking
             is_waiting = not (is_over or self._has_news())
 
@@ -502,18 +502,18 @@ class EtcdWatch:
         found = self._subscription
         if found is None or not self._is_open:
             return
-        second_began = self._execution.time.clock - 1
-        self._end_without_leader(second_began)
+        self._end_without_leader()
         node = self._client._state.group.node(found.server)
         if node is None and not self._resumes:
             self._end(BROKEN_CONNECTION)
         if self._requires_leader and node is not None and not node.leader:
+            second_began = self._execution.time.clock - 1
             self._leader_deadline = min(self._leader_deadline, second_began + NO_LEADER_SECONDS)
         else:
             self._leader_deadline = inf
 
-    def _end_without_leader(self, now: float) -> None:
-        if now >= self._leader_deadline:
+    def _end_without_leader(self) -> None:
+        if self._execution.time.now >= self._leader_deadline:
             self._end(NO_LEADER)
 
     def _end(self, reason: str) -> None:

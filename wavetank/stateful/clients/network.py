@@ -1,8 +1,9 @@
 """The network between a procedure and its servers. Every client sends its requests through it.
 
 In a procedure with ``lost_replies``, the search loses one request or reply, or breaks one watch.
-A lost write may still arrive (``execution/late_writes.py``). While a client of ``concurrently`` is
-cut off, its requests and their replies wait for the network to return, or time out.
+While a client of ``concurrently`` is cut off, its requests and their replies wait for the network
+to return, or time out. A write that has timed out in either way may still arrive
+(``execution/late_writes.py``).
 
 This module must stay outside ``execution/``, for the reason that ``runtime/rule_calls.py`` gives.
 """
@@ -10,6 +11,7 @@ This module must stay outside ``execution/``, for the reason that ``runtime/rule
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import nullcontext
 from math import inf
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
@@ -31,9 +33,9 @@ SLOW_FAILURE_SECONDS = 34
 ``apiserver/pkg/endpoints/handlers/rest.go``).
 """
 
-CONNECT_SECONDS = 10
-"""The time for which a Go client tries to reach a server (``TLSHandshakeTimeout`` in
-``client-go/transport/cache.go``).
+CONNECT_SECONDS = 30
+"""The time for which a Go client tries to reach a server that does not answer (the ``Timeout`` of
+the dialer in ``client-go/transport/cache.go``).
 """
 
 
@@ -70,15 +72,11 @@ def exchange(execution: Execution[Any], request: Request[T]) -> T:
     rule_run = execution.rule_run
     assert rule_run is not None
     began = execution.time.now
-    patience = min(request.timeout, request.connect_timeout)
-    if not _gets_through(execution, request, patience):
-        return time_out(execution, request, patience)
+    if (seconds := _failure_by_cut_off(execution, request, began)) is not None:
+        return _lose_request(execution, request, seconds, MAX_LATE_SECONDS)
     may_lose_request = rule_run.may_lose and not execution.kubectl.expects_rejection
     if may_lose_request and (lost := rule_run.inject(Interruption.LOST_REQUEST, When.BEFORE)):
-        seconds = _planned_seconds(request, lost)
-        if lost.second and request.send_late is not None:
-            rule_run.hold_write(request.send_late, seconds + lost.second)
-        return time_out(execution, request, seconds)
+        return _lose_request(execution, request, _planned_seconds(request, lost), lost.second)
 
     steps = len(execution.run.actions)
     reply = request.send()
@@ -88,20 +86,21 @@ def exchange(execution: Execution[Any], request: Request[T]) -> T:
         return time_out(execution, request, _planned_seconds(request, lost), reply)
 
     rule_run.pass_reply()
-    patience = max(patience - (execution.time.now - began), 0)
-    if not _gets_through(execution, request, patience):
-        return time_out(execution, request, patience, reply)
+    if present_cut_off(execution) is not None:
+        with execution.checks.as_one_step():
+            seconds = _failure_by_cut_off(execution, request, began)
+            if seconds is not None:
+                return time_out(execution, request, seconds, reply)
 
     rule_run.note_result(reply)
     # A place stores no length that only the caller decides, so that an edit can change it.
     lengths = request.failure_seconds() if request.failures else [0]
+    is_sent = has_acted or execution.kubectl.error is not None  # unless it has nothing to change
+    late = MAX_LATE_SECONDS if is_sent and request.send_late is not None else 0
     for seconds in lengths:
         if may_lose_reply:
             rule_run.offer(Interruption.LOST_REPLY, When.AFTER, pause=seconds)
         if may_lose_request:
-            # kubectl sends no write if there is nothing to change. A slow failure ends a write.
-            may_arrive = has_acted and request.send_late is not None and seconds == lengths[0]
-            late = MAX_LATE_SECONDS if may_arrive else 0
             rule_run.offer(Interruption.LOST_REQUEST, When.BEFORE, second=late, pause=seconds)
     return reply
 
@@ -109,12 +108,26 @@ def exchange(execution: Execution[Any], request: Request[T]) -> T:
 def time_out(
     execution: Execution[Any], request: Request[T], seconds: float, reply: T | None = None
 ) -> T:
-    """Let the present call fail after that many seconds. Other clients go on meanwhile."""
+    """Let the present call fail after that many seconds. Other clients go on meanwhile.
+
+    If it has a ``reply``, it has had an effect that the user's records lack until it returns.
+    """
     __tracebackhide__ = True
     assert execution.rule_run is not None
     if seconds and request.is_awaited:
-        execution.time.run_for(seconds)
+        with nullcontext() if reply is None else execution.checks.as_one_step():
+            execution.time.run_for(seconds)
     return execution.rule_run.noted(request.timed_out(reply, seconds))
+
+
+def _lose_request(execution: Execution[Any], request: Request[T], seconds: float, late: int) -> T:
+    """Let the present call time out without an effect. A write may be that many seconds late."""
+    __tracebackhide__ = True
+    assert execution.rule_run is not None
+    result = time_out(execution, request, seconds)
+    if late and request.send_late is not None:
+        execution.rule_run.hold_write(request.send_late, late)
+    return result
 
 
 def present_cut_off(execution: Execution[Any]) -> Absence | None:
@@ -125,16 +138,23 @@ def present_cut_off(execution: Execution[Any]) -> Absence | None:
     return clients.pauses.cut_off_of(clients.running.client)
 
 
-def _gets_through(execution: Execution[Any], request: Request[Any], patience: float) -> bool:
-    """Wait while the running client is cut off, unless that outlasts its ``patience``."""
+def _failure_by_cut_off(
+    execution: Execution[Any], request: Request[Any], began: float
+) -> float | None:
+    """Return the further seconds after which a cut-off fails a call, or else wait for its end."""
     __tracebackhide__ = True
     if (cut_off := present_cut_off(execution)) is None:
-        return True
-    seconds = cut_off.end - execution.time.now
-    if patience <= seconds or not request.is_awaited:
-        return False
-    execution.time.run_for(seconds)
-    return True
+        return None
+    now = execution.time.now
+    if request.failures:
+        cut_off.may_fail_quickly = True
+        if cut_off.fails_quickly:
+            return request.failure_seconds()[0]
+    patience = max(min(request.timeout, request.connect_timeout) - (now - began), 0)
+    if now + patience <= cut_off.end or not request.is_awaited:
+        return patience
+    execution.time.run_for(cut_off.end - now)
+    return None
 
 
 def events_get_through(execution: Execution[Any], deadline: float) -> bool:

@@ -14,6 +14,27 @@ REPEATED_READ_SECONDS = 0.01
 """The time of each further read from a member that stays behind, so that a busy loop ends."""
 
 
+def slowest_member(execution: Execution[EtcdState], usual: MemberId) -> MemberId:
+    """Return the member that could be furthest behind, among those in step with the ``usual`` one.
+
+    A client that knows all endpoints may ask any of them (``round_robin`` in
+    client/v3/internal/resolver/resolver.go).
+    """
+    lag = execution.follower_lag
+    state = execution.run.state
+    now = execution.time.now
+    revision = state.running_server(usual).store.revision
+    lags = {
+        member: (
+            lag.kept_store(member, now) is not None,
+            len(lag.past_stores(member, server.store, now)),
+        )
+        for member, server in state.servers()
+        if member != state.leader() and server.store.revision == revision
+    }
+    return max(lags, key=lags.__getitem__, default=usual)
+
+
 def stale_reply(
     execution: Execution[EtcdState], member: MemberId, request: OwnRequest
 ) -> Reply | None:

@@ -76,7 +76,8 @@ class CallRecord:
         event = injection.describe_event(f"client {self.client}")
         if injection.event is Interruption.TURN:
             return event
-        return f"{event} {injection.describe_moment()} {self.method_and_line()}"
+        moment = f"{injection.describe_moment()} {self.method_and_line()}"
+        return f"{event} {moment}{injection.describe_length()}"
 
     def method_and_line(self) -> str:
         """Return a text such as ``etcd.put on line 12``."""

@@ -2,11 +2,13 @@
 
 In the model, all members have applied a write when its call returns. A real follower can learn of
 the commit as late as with the next heartbeat. So a run remembers each member's store before each
-recent write, and the search lets a member answer a local read from one of those.
+recent write, which may also be the end of a lease. The search lets a member answer a local read
+from one of those.
 """
 
 from __future__ import annotations
 
+from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
 from wavetank.core.traces.places import MAX_LAG_SECONDS
@@ -15,6 +17,7 @@ if TYPE_CHECKING:
     from wavetank.model.etcd.cluster import EtcdState
     from wavetank.model.etcd.mvcc import Store
     from wavetank.model.semantic_types import MemberId
+    from wavetank.stateful.execution.execution import Execution
 
 
 class PastStore(NamedTuple):
@@ -28,15 +31,28 @@ class FollowerLag:
     """The past stores of each member in one run. A member never goes back behind its answers."""
 
     def __init__(self) -> None:
+        self._latest: dict[MemberId, Store] = {}
         self._past: dict[MemberId, list[PastStore]] = {}
         self._lasting: dict[MemberId, PastStore] = {}
+        self._is_following = False
 
-    def note_write(self, state: EtcdState, now: float) -> None:
-        """Record that a write is about to be sent."""
-        until = round(now + MAX_LAG_SECONDS, 3)
-        for member, server in state.servers():
-            earlier = self.past_stores(member, server.store, now)
-            self._past[member] = [PastStore(server.store, until), *earlier]
+    def follow(self, execution: Execution[EtcdState]) -> None:
+        """Remember the stores of a run from now on, unless that has begun."""
+        schedule = execution.time.raft_schedule
+        if schedule is not None and not self._is_following:
+            self._is_following = True
+            self._note_stores(execution)
+            schedule.call_after_each_step(partial(self._note_stores, execution))
+
+    def _note_stores(self, execution: Execution[EtcdState]) -> None:
+        """A member that has restarted passes through stores that it has left behind long ago."""
+        for member, server in execution.run.state.servers():
+            latest = self._latest.setdefault(member, server.store)
+            if server.store is not latest and server.store.revision >= latest.revision:
+                now = execution.time.now
+                newest = PastStore(latest, round(now + MAX_LAG_SECONDS, 3))
+                self._past[member] = [newest, *self.past_stores(member, latest, now)]
+                self._latest[member] = server.store
 
     def note_current(self, member: MemberId) -> None:
         """Record that a member has shown a client its present store."""

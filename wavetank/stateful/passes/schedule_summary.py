@@ -9,10 +9,11 @@ from typing import NamedTuple
 
 from attrs import define, field, frozen
 
-from wavetank.core.traces.places import Injection, Interruption, format_seconds
-from wavetank.engine.inside_summary import Progress
+from wavetank.core.traces.places import SCHEDULE_EVENTS, Injection, Interruption, format_seconds
+from wavetank.engine.inside_summary import Progress, describe_network
 from wavetank.invariants.plurals import format_count, join_first
 from wavetank.model.interface import Action
+from wavetank.search.timelines.inside_rules import kind_of
 from wavetank.stateful.execution.concurrency.client_log import ClientLog
 from wavetank.stateful.execution.scripts import RuleInvocation
 from wavetank.stateful.hypothesis_api.draws import describe_argument, describe_arguments
@@ -32,7 +33,7 @@ class ScheduleCounts:
     """The schedules that have passed.
 
     - ``levels``: those with no interruption, with one, and so on.
-    - ``with_fault``: those with a fault and an interruption.
+    - ``with_fault``: those with an interruption and another event, and ``kinds``: of those events.
     - ``in_random_runs``: those with the arguments, the earlier rules or the order of a random run.
     - ``longest_pause``: the seconds of that.
     - ``earliest_end``: the least seconds after which a pause has ended because others were polling.
@@ -44,6 +45,7 @@ class ScheduleCounts:
     levels: list[Progress] = field(factory=list)
     played: int = 0
     with_fault: int = 0
+    kinds: set[str] = field(factory=set)
     in_random_runs: int = 0
     longest_pause: float = 0
     earliest_end: float = inf
@@ -67,9 +69,10 @@ class ScheduleCounts:
         """Record how far the search has got with the next number of interruptions."""
         self.levels.append(progress)
 
-    def note_fault(self) -> None:
-        """Count a schedule with a fault."""
+    def note_fault(self, plan: Sequence[Injection]) -> None:
+        """Count a schedule with a fault, or with an event of the network."""
         self.with_fault += 1
+        self.kinds.update(kind_of(each) for each in plan if each.event not in SCHEDULE_EVENTS)
 
     def note_random_runs(self, count: int) -> None:
         """Count the repetitions of a random run."""
@@ -114,8 +117,10 @@ class ScheduleCoverage:
             yield f"sampled: {schedules} with the arguments, rules and orders of random runs"
         if counts.with_fault:
             schedules = format_count(counts.with_fault, "schedule")
-            yield f"sampled: {schedules} with a fault and an interruption"
-        else:
+            events = " or ".join(f"a {each}" for each in sorted(counts.kinds))
+            yield f"sampled: {schedules} with an interruption and {events}"
+            yield from describe_network(counts.kinds)
+        if counts.kinds <= {Interruption.LAG.value, Interruption.LATE_WRITE.value}:
             yield "not tried: faults together with interruptions"
         if counts.forbids_pauses:
             yield f"not tried: pauses in {self.rule} (pause=0)"

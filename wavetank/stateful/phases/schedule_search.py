@@ -32,6 +32,7 @@ from wavetank.engine.inside_summary import Progress
 from wavetank.engine.progress import show_progress
 from wavetank.model.grouping import group_by
 from wavetank.search.timelines.target import user_invariant_checker
+from wavetank.stateful.clients.network import QUICK_FAILURE_SECONDS
 from wavetank.stateful.execution.concurrency.client_log import Choice, ClientLog
 from wavetank.stateful.execution.rule_places import event_name
 from wavetank.stateful.execution.script_replay import rerun_script
@@ -113,10 +114,18 @@ class Schedule:
 
     def with_length(self, position: int, seconds: float) -> Schedule:
         """Return the schedule in which a pause or a cut-off has another length. 0 is a switch."""
-        place = evolve(self.plan[position].place, pause=seconds)
-        changed = Injection(place, self.plan[position].event if seconds else Interruption.SWITCH)
+        old = self.plan[position]
+        changed = Injection(evolve(old.place, pause=seconds), old.event)
+        if not seconds:
+            changed = Injection(old.place.without_numbers(), Interruption.SWITCH)
         plan = (*self.plan[:position], changed, *self.plan[position + 1 :])
         return evolve(self, plan=plan, is_shortened=True)
+
+    def with_quick_failures(self) -> Schedule:
+        """Return the schedule in which requests fail quickly during its last event, a cut-off."""
+        *earlier, cut_off = self.plan
+        place = evolve(cut_off.place, second=QUICK_FAILURE_SECONDS)
+        return evolve(self, plan=(*earlier, Injection(place, cut_off.event)))
 
     def as_script(self) -> MachineScript:
         """Return the script that plays it."""
@@ -225,7 +234,8 @@ class ScheduleSearch:
             True: _Budget(REORDERED_BUDGET * budget, REORDERED_LEVEL_SHARES),
         }
         self._work = 0
-        self.may_lag = False
+        self._may_lag = False
+        self._with_held_write: list[Schedule] = []
         self._random = Random(0)
         self._outcomes: set[int] = set()
         self._passed: defaultdict[int, list[Schedule]] = defaultdict(list)
@@ -261,8 +271,11 @@ class ScheduleSearch:
             return found.failed
         return None
 
-    def search_with_faults(self) -> FailedSchedule | None:
-        """Sample the schedules that have one fault, and one interruption before or after it."""
+    def search_with_faults(self, *, has_faults: bool) -> FailedSchedule | None:
+        """Sample the schedules that have one fault, and one interruption before or after it.
+
+        Even without faults, a follower can lag, and the write of a cut-off client can be late.
+        """
         limit = self._work + FAULT_SHARE * self._budget
         plain = self._passed[0]
         interrupted = self._passed[1]
@@ -274,12 +287,15 @@ class ScheduleSearch:
             for each in interrupted
             for child in islice(self._with_fault(each), CHILDREN_WITH_FAULT)
         )
+        sources = [interleave(map(self._arrivals, self._with_held_write))]
+        if has_faults or self._may_lag:
+            sources.append(self._with_late_writes(interleave((fault_first, fault_last))))
         try:
-            for schedule in self._with_late_writes(interleave((fault_first, fault_last))):
+            for schedule in interleave(sources):
                 if self._work > limit:
                     break
                 if self._play(schedule) is not None:
-                    self.counts.note_fault()
+                    self.counts.note_fault(schedule.plan)
         except _Failed as found:
             return found.failed
         return None
@@ -302,10 +318,14 @@ class ScheduleSearch:
         for parent in schedules:
             yield parent
             if any(e.event is Interruption.LOST_REQUEST and e.place.second for e in parent.plan):
-                log = self._play(parent, lists_places=True)
-                arrivals = log.place_list.late_writes() if log and log.place_list else []
-                self._random.shuffle(arrivals)
-                yield from (parent.then(each, ()) for each in arrivals[:CHILDREN_WITH_FAULT])
+                yield from islice(self._arrivals(parent), CHILDREN_WITH_FAULT)
+
+    def _arrivals(self, parent: Schedule) -> Iterator[Schedule]:
+        """Yield the schedule with each arrival of a write that has timed out, in a random order."""
+        log = self._play(parent, lists_places=True)
+        arrivals = log.place_list.late_writes() if log and log.place_list else []
+        self._random.shuffle(arrivals)
+        yield from (parent.then(each, ()) for each in arrivals)
 
     def _interrupted(self, parent: Schedule) -> list[Schedule]:
         log = self._play(parent)
@@ -343,8 +363,13 @@ class ScheduleSearch:
         level.progress.played += 1
         self._passed[len(schedule.plan)].append(schedule)
         self.counts.note_run(log.clients, schedule.plan)
+        if log.has_held_write and len(schedule.lines) == 1:
+            self._with_held_write.append(schedule)
         if _ends_with_full_absence(schedule):
-            for seconds in _spread(log.clients.absences[-1].shorter_lengths()):
+            absence = log.clients.absences[-1]
+            if absence.may_fail_quickly and not absence.fails_quickly:
+                level.add(schedule.with_quick_failures())
+            for seconds in _spread(absence.shorter_lengths()):
                 level.add(schedule.with_length(len(schedule.plan) - 1, seconds))
         parent = evolve(schedule, penalty=schedule.penalty + self._is_repetition(schedule, log))
         for child in _with_turn(parent, log.clients):
@@ -369,7 +394,7 @@ class ScheduleSearch:
             for event in ABSENCE_EVENTS:
                 shortest = self._with_shortest(event, shortest, failure, log)
             raise _Failed(FailedSchedule(shortest, self.repeat(shortest) or failure))
-        self.may_lag |= log is not None and log.may_lag
+        self._may_lag |= log is not None and log.may_lag
         has_ended = log is not None and log.seconds is not None
         return log if log and has_ended and len(log.injected) == len(schedule.plan) else None
 

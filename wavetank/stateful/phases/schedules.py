@@ -96,8 +96,8 @@ def _search(
     failed = search.search(scripts)
     options = execution.definitions.rule_options[rule]
     has_faults = execution.setup.faults or options.lost_replies or options.restart_after is not None
-    if failed is None and (has_faults or search.may_lag):
-        failed = search.search_with_faults()
+    if failed is None:
+        failed = search.search_with_faults(has_faults=bool(has_faults))
     if failed is not None:
         pick = scripts.index(failed.schedule.script)
         return failed.failure, RuleChoice(rule, (pick,), failed.schedule.plan)

@@ -51,6 +51,7 @@ def _explain(log: RuleLog) -> Iterator[str]:
             is_absence = mark.injected[0].event in ABSENCE_EVENTS
             outlasted = _outlasted(next(absences)) if is_absence else ""
             clause = outlasted and f", which outlasts {outlasted}"
+            clause += mark.injected[0].describe_length()
             event = mark.injected[0].describe_event(name_of_client(mark))
             yield f"{event} {_describe_moment(mark, log.records[:position])}{clause}"
     if log.clients.cut_offs:

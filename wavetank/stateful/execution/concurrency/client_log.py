@@ -58,6 +58,8 @@ class Absence:
     - ``leases``: the names of those that it has outlasted.
     - ``waits``: the waits of other clients that it has outlasted, by their lines.
     - ``is_cut_short``: it has ended early, because the others were polling fast.
+    - ``fails_quickly``: the client's requests do not hang, unless their library keeps connecting.
+    - ``may_fail_quickly``: the client has sent a request for which that matters.
     """
 
     event: Interruption
@@ -69,6 +71,8 @@ class Absence:
     leases: tuple[str, ...] = ()
     waits: dict[Hashable, CallRecord] = field(factory=dict)
     is_cut_short: bool = False
+    fails_quickly: bool = False
+    may_fail_quickly: bool = False
     _moments: defaultdict[Hashable, set[float]] = field(factory=lambda: defaultdict(set))
 
     @property

@@ -63,13 +63,14 @@ class Pauses:
         """Return the length of a planned pause. A trace may be older than the argument."""
         return seconds if self._limit is None else min(seconds, self._limit)
 
-    def begin(self, event: Interruption, client: int, seconds: float) -> None:
+    def begin(self, event: Interruption, client: int, seconds: float) -> Absence:
         """Pause a client, or cut it off."""
         now = self._execution.time.now
         absence = Absence(event, client, now, now + seconds, self._execution.run.state)
         self._leases[absence] = live_leases(self._execution)
         self._log.absences.append(absence)
         self.active.append(absence)
+        return absence
 
     def note_lease_owner(self, lease: int, client: int) -> None:
         """Record that a client has been granted a lease of etcd, or has renewed it."""

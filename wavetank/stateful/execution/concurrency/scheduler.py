@@ -361,9 +361,10 @@ class Scheduler:
             self._log.points.append(SwitchPoint(place, call.stack, cut_off=longest))
             return
         seconds = min(planned.place.pause, longest)  # a trace may be older than the argument
-        actual = Injection(evolve(place, pause=seconds), Interruption.CUT_OFF)
+        actual = Injection(evolve(planned.place, pause=seconds), Interruption.CUT_OFF)
         self._rule_run.record_interruption(planned, actual, call)
-        self.pauses.begin(Interruption.CUT_OFF, self._task.client, seconds)
+        cut_off = self.pauses.begin(Interruption.CUT_OFF, self._task.client, seconds)
+        cut_off.fails_quickly = bool(planned.place.second)
 
     @property
     def _has_unchecked_variables(self) -> bool:
