@@ -99,7 +99,7 @@ def test_a_lease_expires_without_an_option(cluster, etcd):
     lease = etcd.lease_grant(4)
     etcd.put("lock", "mine", lease.id)
     cluster.run_for(3)
-    assert etcd.lease_time_to_live(lease.id).ttl == 1
+    assert etcd.lease_time_to_live(lease.id).ttl == 0  # etcd rounds down
     assert etcd.lease_keep_alive(lease.id).ttl == 4
     cluster.run_for(3)
     assert etcd.lease_time_to_live(lease.id, keys=True).keys == ("lock",)

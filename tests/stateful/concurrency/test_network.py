@@ -17,8 +17,9 @@ from tests.stateful.concurrency.machines import (
     replays,
     summary_of,
 )
+from wavetank import ControlPlaneConfig
 from wavetank.etcd import Compare, Put, Range, Txn
-from wavetank.stateful import EtcdMachine
+from wavetank.stateful import EtcdMachine, FullMachine, procedure
 
 pytestmark = pytest.mark.slow
 
@@ -63,6 +64,35 @@ def test_a_background_function_goes_on_while_a_request_hangs():
     trace = failure_of(go, Kube, lost_replies=True)
     assert "the call fails after 34 s" in brief(trace, "Cause")
     assert replays(trace, go, Kube, lost_replies=True)
+
+
+def test_others_go_on_while_requests_wait_for_a_control_plane(tank_simulation):
+    ticks = []
+    errors = []
+
+    class Broken(FullMachine):
+        control_plane = ControlPlaneConfig(hosts=3)
+        start_converged = True
+
+        def write(self, name):
+            self.kubectl.create(config_map(name))
+            errors.append((self.kubectl.last_error.message, time.time()))
+
+        def tick(self):
+            for _ in range(3):
+                time.sleep(1)
+                ticks.append(time.time())
+
+        @procedure
+        def go(self):
+            self.concurrently(partial(self.write, "a"), partial(self.write, "b"), self.tick)
+
+    cluster = tank_simulation(machine=Broken)
+    cluster.inject("crash", 1)
+    cluster.inject("crash", 2)
+    cluster.go()
+    assert len(errors) == 2
+    assert all("did not complete" in message and ticks[-1] < end for message, end in errors)
 
 
 class Recorder(Kube):

@@ -60,7 +60,7 @@ def test_one_retry_is_enough(base):
                 self.kubectl.cordon("n1")
             assert is_cordoned(self, "n1")
 
-    assert "all 2 lost requests and lost replies at 2 places" in run_test(Shop)
+    assert "all 4 lost requests and lost replies at 2 places" in run_test(Shop)
 
 
 @slow
@@ -199,5 +199,6 @@ def test_a_look_at_a_worker_has_no_reply_that_could_be_lost(base):
         @procedure(lost_replies=True)
         def look(self):
             assert self.workers.names()
+            self.run_for(1)
 
     assert "lost repl" not in run_test(Shop).partition("not tried")[0]

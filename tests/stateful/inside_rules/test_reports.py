@@ -87,7 +87,7 @@ def test_an_ignored_error_is_listed_also_in_a_replay(base):
     assert re.sub(r"line \d+", "line N", section(trace, "Calls")).splitlines() == [
         "maintain in test_reports.py",
         "    0 s  line N  run_for(2)",
-        "    >>>  injected: the request is lost",
+        "    >>>  injected: the request is lost; the call fails after 1 s",
         "    2 s  line N  kubectl.cordon('n1') -> failed: 504 Timeout: the request timed out",
     ]
     assert section(Shop.replay_trace(trace), "Calls") == section(trace, "Calls")

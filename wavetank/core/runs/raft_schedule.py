@@ -46,7 +46,6 @@ class RaftSchedule:
         )
         self.held: list[tuple[Action, Action]] = []
         self.clock = 0
-        self._observers: list[Callable[[], None]] = []
         self._skips_idle_ticks = False
         self._late_leases: set[int] = set()
         self._without_work: object = None
@@ -77,14 +76,8 @@ class RaftSchedule:
         """The ticks of each member's clock in one simulated second."""
         return self._group_of(self._current()).config.election_timeout
 
-    def call_after_each_step(self, observer: Callable[[], None]) -> None:
-        """Let a function look at each later state of the run."""
-        self._observers.append(observer)
-
     def note(self, before: Any, action: Action, after: Any) -> None:
         """Record a step of the run, including one that this schedule did not choose."""
-        for observer in self._observers:
-            observer()
         rule = self._model.rule_of(action)
         if rule is None or not rule.fault:
             self.held = [each for each in self.held if each[0] != action]

@@ -408,9 +408,8 @@ class EtcdWatch:
         self._leader_deadline = inf
         self._cancel_reason = ""
         self._last_subscription: WatchSubscription | None = None
-        schedule = self._execution.time.raft_schedule
-        if schedule is not None and (requires_leader or not resumes):
-            schedule.call_after_each_step(self._observe_member)
+        if requires_leader or not resumes:
+            self._execution.time.observers.append(lambda *_: self._observe_member())
 
     def __bool__(self) -> Literal[True]:  # lets a type checker rule out an error
         return True

@@ -8,7 +8,6 @@ from one of those.
 
 from __future__ import annotations
 
-from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
 from wavetank.core.traces.places import MAX_LAG_SECONDS
@@ -38,11 +37,10 @@ class FollowerLag:
 
     def follow(self, execution: Execution[EtcdState]) -> None:
         """Remember the stores of a run from now on, unless that has begun."""
-        schedule = execution.time.raft_schedule
-        if schedule is not None and not self._is_following:
+        if not self._is_following:
             self._is_following = True
             self._note_stores(execution)
-            schedule.call_after_each_step(partial(self._note_stores, execution))
+            execution.time.observers.append(lambda *_: self._note_stores(execution))
 
     def _note_stores(self, execution: Execution[EtcdState]) -> None:
         """A member that has restarted passes through stores that it has left behind long ago."""

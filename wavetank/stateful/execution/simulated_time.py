@@ -32,12 +32,14 @@ class SimulatedTime:
     """The time of an ``execution``, which takes the steps in which it passes.
 
     A Kubernetes machine has a ``schedule``, and one of ``raft`` or ``etcd`` a ``raft_schedule``.
+    The ``observers`` are called after each step, with the state before it and its action.
     """
 
     def __init__(self, execution: Execution[Any]) -> None:
         self._execution = execution
         self._schedule = self._new_schedule()
         self.raft_schedule = self._new_raft_schedule()
+        self.observers: list[Callable[[Any, Action], None]] = []
         self._last_deadline: float = 0
 
     def _new_schedule(self) -> FairSchedule | None:
@@ -141,6 +143,8 @@ class SimulatedTime:
 
     def note_step(self, before: Any, action: Action) -> None:
         """Inform the schedule of the step that was just taken from the state ``before``."""
+        for observer in self.observers:
+            observer(before, action)
         if schedule := self._schedule or self.raft_schedule:
             schedule.note(before, action, self._execution.run.state)
 

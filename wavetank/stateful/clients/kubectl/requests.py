@@ -26,7 +26,7 @@ from wavetank.model.cluster.process_actions import Send
 from wavetank.model.cluster.servers import etcd_catch_up_actions
 from wavetank.model.controllers.resource_quota import RESOURCE_QUOTA_CONTROLLER
 from wavetank.model.controllers.service_accounts import SERVICE_ACCOUNT_CONTROLLER
-from wavetank.model.interface import Action, Observation
+from wavetank.model.interface import Action, Model, Observation
 from wavetank.stateful.execution.budgets import allow_extra_operation
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.pass_warnings import is_plain_test, note_call
@@ -170,27 +170,50 @@ def _last_response(observed: Iterable[Observation], request: object = None) -> R
 
 
 def _wait_for_response(execution: Execution[Any], name: str) -> Response:
-    """Take steps until kubectl's command of this name has ended, and return its last response."""
+    """Wait until kubectl's command of this name has ended, and return its last response.
+
+    Other clients go on meanwhile, so one of their steps may end it.
+    """
+    __tracebackhide__ = True
     model = execution.run.model
-    for step in _steps_of_request(execution, name):
-        before = execution.run.state
-        if model.why_not(before, step) is not None:
-            continue
-        if control_plane_of(before).etcd is None and isinstance(step, Send):
-            execution.advance_within_call(step)
-        else:
-            execution.advance(step, as_is=True)
-        if name in _programs_in(execution.run.state):
-            continue
-        for _, transition in model.transitions(before, step):
-            if name not in _programs_in(transition.state):
-                return _last_response(transition.observed, _programs_in(before)[name].request)
-            before = transition.state
+    time = execution.time
+    responses: list[Response] = []
+
+    def observe(before: Any, step: Action) -> None:
+        if not responses and name not in _programs_in(execution.run.state):
+            responses.append(_response_in_step(model, before, step, name))
+
+    time.observers.append(observe)
+    try:
+        for step in _steps_of_request(execution, name):
+            before = execution.run.state
+            if model.why_not(before, step) is not None:
+                continue
+            if control_plane_of(before).etcd is None and isinstance(step, Send):
+                execution.advance_within_call(step)
+            else:
+                execution.advance(step, as_is=True)
+            if responses:
+                break
+        plane = control_plane_of(execution.run.state)
+        timeout = 0 if plane.infrastructure is None else topology_of(plane).request_timeout
+        time.run_until(lambda: responses, time.clock + MAX_REQUESTS_PER_OPERATION * timeout)
+    finally:
+        time.observers.remove(observe)
+    return responses[0] if responses else TIMED_OUT
+
+
+def _response_in_step(model: Model[Any], before: Any, step: Action, name: str) -> Response:
+    """Return the last response to kubectl's command of this name, which the step has ended."""
+    for _, transition in model.transitions(before, step):
+        if name not in _programs_in(transition.state):
+            return _last_response(transition.observed, _programs_in(before)[name].request)
+        before = transition.state
     return TIMED_OUT
 
 
 def _steps_of_request(execution: Execution[Any], name: str) -> Iterator[Action]:
-    """Yield the steps that answer a command at once if they can, and then let time pass."""
+    """Yield the steps that answer a command at once if they can."""
     plane = control_plane_of(execution.run.state)
     if plane.etcd is None:
         send = Send(KUBECTL, name)
@@ -202,8 +225,6 @@ def _steps_of_request(execution: Execution[Any], name: str) -> Iterator[Action]:
         from wavetank.model.etcd.quiescence import Replicate  # slow to import
 
         yield from (Replicate(), WorkOff(KUBECTL))
-    timeout = 0 if plane.infrastructure is None else topology_of(plane).request_timeout
-    yield from execution.time.schedule.run_for(MAX_REQUESTS_PER_OPERATION * timeout)
 
 
 def _inform_admission(execution: Execution[Any], kind: str) -> None:
