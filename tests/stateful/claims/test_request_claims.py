@@ -109,15 +109,16 @@ def test_a_dropped_claim_warns():
 
 
 @pytest.mark.slow
-def test_misuse_is_never_silent(tank_simulation):
+def test_misuse_is_never_silent(tank_simulation, tmp_path):
+    manifests = write(tmp_path, app())
     with pytest.raises(TypeError, match=r"assert not state.failing_requests\('web'\)"):
         assert requests_succeed("web")
     with pytest.raises(InvalidDefinition, match="expected whole seconds"):
         requests_succeed("web", within="30s")
     with pytest.raises(BadInput, match="claim: expected requests_succeed"):
-        tank_simulation().claim("web")
+        tank_simulation(manifests).claim("web")
     with pytest.raises(wavetank.QueryError, match="did you mean 'web'"):
-        tank_simulation().claim(requests_succeed("wbe", within=30))
+        tank_simulation(manifests).claim(requests_succeed("wbe", within=30))
 
 
 def test_claim_needs_a_cluster():

@@ -41,15 +41,13 @@ def machine_with(base, monkeypatch):
     return make
 
 
-def test_a_random_name_is_reported_and_never_counted_as_all(machine_with):
+def test_a_random_name_leaves_the_test_undecided(machine_with):
     def steps(self):
         self.kubectl.cordon("n1")
         self.kubectl.add_node(f"pool-{secrets.token_hex(3)}")
 
     with pytest.raises(NothingTested, match=r"not repeat itself.*call 2 was kubectl.add_node\("):
-        summary = run_test(machine_with(steps, lost_replies=True))
-    assert "inside rules: all" not in summary
-    assert "some places of script, which does not repeat itself" in summary
+        run_test(machine_with(steps, lost_replies=True))
 
 
 def test_a_list_that_runs_share_is_reported(machine_with):

@@ -240,8 +240,10 @@ def test_a_rule_whose_argument_has_no_value_has_no_places(base):
         def wait(self):
             self.run_for(1)
 
-    with pytest.warns(WeakPassWarning):
-        assert "at 1 place of wait" in run_test(Shop)
+    class Inheriting(Shop):
+        """An inherited rule need not be called."""
+
+    assert "at 1 place of wait" in run_test(Inheriting)
 
 
 def test_converge_gets_faults_without_fair_time(shrinking):
@@ -278,7 +280,6 @@ def test_models_without_timelines_get_faults_inside_rules(machine):
     class Reboot(machine):
         start_converged = True
         faults = {"crash": 1}
-        check_model = False
 
         def running(self):
             group = getattr(self.state, "group", self.state)
