@@ -137,6 +137,7 @@ def test_a_dask_worker_that_is_killed_loses_nothing(monkeypatch: pytest.MonkeyPa
 def test_a_hunt_that_dask_cannot_run_is_undecided(monkeypatch, capsys, stops, reason) -> None:
     distributed = pytest.importorskip("distributed")
     monkeypatch.setattr(dask_pool, "MAX_SECONDS_WITHOUT_WORKERS", 60 if stops else 0)
+    monkeypatch.setattr(dask_pool, "ANSWER_TIMEOUT_SECONDS", 3 if stops else 30)
     with distributed.LocalCluster(
         n_workers=0, dashboard_address=None, scheduler_kwargs={"dashboard_address": "127.0.0.1:0"}
     ) as cluster:

@@ -28,6 +28,9 @@ from wavetank.version import __version__
 CONNECT_TIMEOUT_SECONDS = 10
 """Timeout for connecting to the Dask scheduler, in seconds."""
 
+ANSWER_TIMEOUT_SECONDS = 30
+"""Timeout for each request. Without one, Dask waits forever for a scheduler that has stopped."""
+
 MAX_SECONDS_WITHOUT_WORKERS = 15
 """How long a hunt waits for a first worker, or for the replacement of the last one."""
 
@@ -87,17 +90,21 @@ class DaskPool:
     @contextmanager
     def _connected(self) -> Iterator[None]:
         """Raise ``PoolLostError`` in place of what Dask raises without its scheduler."""
+        lost = PoolLostError(f"the Dask scheduler at {self._address} has stopped answering")
+        if self._client.status != "running":
+            raise lost
         try:
             yield
         except Exception as error:
             if self._client.status == "running" and not isinstance(error, OSError | CancelledError):
                 raise
-            raise PoolLostError(f"the Dask scheduler at {self._address} has stopped") from error
+            raise lost from error
 
     @property
     def threads(self) -> int:
         """The number of tasks that the cluster runs at once."""
-        return sum(self._client.nthreads().values())
+        with self._connected():
+            return sum(self._client.nthreads(callback_timeout=ANSWER_TIMEOUT_SECONDS).values())
 
     def give(self, task: PoolTask) -> None:
         """Submit a task. Tasks with lower numbers have priority."""
@@ -116,8 +123,9 @@ class DaskPool:
     def wait(self, seconds: float) -> PoolResult | TaskFinding | None:
         """Return the next result or finding, or None if none arrives within ``seconds``."""
         with self._connected():
-            if (news := self._next_news(seconds)) or self.threads:
-                self._last_seen_worker = time.monotonic()
+            news = self._next_news(seconds)
+        if news or self.threads:
+            self._last_seen_worker = time.monotonic()
         if time.monotonic() - self._last_seen_worker > MAX_SECONDS_WITHOUT_WORKERS:
             raise PoolLostError(f"the Dask scheduler at {self._address} has no worker; start one")
         return news
@@ -129,13 +137,18 @@ class DaskPool:
             self._dask.wait(self._futures, timeout=seconds, return_when="FIRST_COMPLETED")
         for future in self._futures:
             if future.done():
-                part: PoolResult | None = future.result()
+                part: PoolResult | None = future.result(ANSWER_TIMEOUT_SECONDS)
                 self._futures.remove(future)
                 return part
         return None
 
     def _found(self) -> Iterator[TaskFinding]:
-        for _, event in self._client.get_events(self._topic):
+        events = self._client.sync(  # this is get_events, which takes no timeout
+            self._client.scheduler.events,
+            topic=self._topic,
+            callback_timeout=ANSWER_TIMEOUT_SECONDS,
+        )
+        for _, event in events:
             if (found := TaskFinding(*event)) not in self._reported:
                 self._reported.add(found)
                 yield found
@@ -148,9 +161,11 @@ class DaskPool:
             if self._until is not None and time.time() >= self._until:
                 with suppress(TimeoutError):
                     self._dask.wait(self._futures, timeout=SHUTDOWN_GRACE_SECONDS)
-            yield from filter(None, (f.result() for f in self._futures if f.status == "finished"))
+            finished = (each for each in self._futures if each.status == "finished")
+            yield from filter(None, (each.result(ANSWER_TIMEOUT_SECONDS) for each in finished))
             yield from self._found()
 
     def close(self) -> None:
         """Release this hunt's tasks and disconnect. The cluster keeps running."""
-        self._client.close()
+        with suppress(OSError):  # the scheduler may be gone
+            self._client.close()

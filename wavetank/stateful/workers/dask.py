@@ -103,5 +103,4 @@ class DaskWorkers:
 
     def close(self) -> None:
         """Release the tasks that have not begun, and disconnect."""
-        with suppress(OSError):
-            self._pool.close()
+        self._pool.close()
