@@ -1,5 +1,7 @@
 """A machine whose controller creates and updates a workload."""
 
+import json
+
 import pytest
 from hypothesis import settings
 from hypothesis.stateful import invariant, rule
@@ -12,37 +14,40 @@ from wavetank.stateful.passes.statistics import pop_totals
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("registries")]
 
 
-def add_creator(kind):
-    def reconcile(view, key):
-        source = view.get(ConfigMap, key)
-        if source is None or source.metadata.name != "shop":
-            return None
-        probed = container(readinessProbe={"tcpSocket": {"port": 80}})
-        wanted = decode_object(workload(probed, kind=kind, name="shop", replicas=2))
-        note = {"note": source.data["note"]}
-        if (existing := view.get(kind, key)) is None:
-            yield Create(wanted)
-        elif existing.metadata.annotations.get("note") != note["note"]:
-            metadata = evolve(
-                existing.metadata,
-                annotations=existing.metadata.annotations.set("note", note["note"]),
-            )
-            yield view.update(evolve(existing, metadata=metadata))
+def decoded(*containers, **fields):
+    data = json.loads(json.dumps(workload(*containers, **fields)))
+    data["metadata"]["namespace"] = "default"
+    return decode_object(data)
+
+
+def reconcile(view, key):
+    source = view.get(ConfigMap, key)
+    if source is None or source.metadata.name != "shop":
         return None
+    kind = source.data["kind"]
+    note = source.data["note"]
+    if (existing := view.get(kind, key)) is None:
+        probed = container(readinessProbe={"tcpSocket": {"port": 80}})
+        yield Create(decoded(probed, kind=kind, name="shop", replicas=2))
+    elif existing.metadata.annotations.get("note") != note:
+        annotations = existing.metadata.annotations.set("note", note)
+        metadata = evolve(existing.metadata, annotations=annotations)
+        yield view.update(evolve(existing, metadata=metadata))
+    return None
 
-    watched = type(decode_object(workload(kind=kind)))
+
+def add_creator(folder, kind):
+    """Register the controller, and return a manifest that makes it create that kind."""
+    watched = type(decoded(kind=kind))
     add_controller(controller("creator", ConfigMap, reconcile, owns=(watched,)))
-
-
-@pytest.fixture
-def manifest(tmp_path):
-    (tmp_path / "app.yaml").write_text(as_text([obj("ConfigMap", "shop", data={"note": "a"})]))
-    return tmp_path / "app.yaml"
+    source = obj("ConfigMap", "shop", data={"kind": kind, "note": "a"})
+    (folder / "app.yaml").write_text(as_text([source]))
+    return folder / "app.yaml"
 
 
 @pytest.mark.parametrize("kind", ["StatefulSet", "Deployment"])
-def test_the_search_for_placements_leaves_out_a_created_workload(manifest, kind):
-    add_creator(kind)
+def test_the_search_for_placements_leaves_out_a_created_workload(tmp_path, kind):
+    manifest = add_creator(tmp_path, kind)
 
     class Annotate(KubeMachine):
         manifests = manifest
@@ -64,9 +69,8 @@ def test_the_search_for_placements_leaves_out_a_created_workload(manifest, kind)
     assert pop_totals()
 
 
-def test_a_controllers_annotation_raises_a_deployments_generation(tank_simulation, manifest):
-    add_creator("Deployment")
-    cluster = tank_simulation(manifest)
+def test_a_controllers_annotation_raises_a_deployments_generation(tank_simulation, tmp_path):
+    cluster = tank_simulation(add_creator(tmp_path, "Deployment"))
     generations = []
     for note in "bc":
         cluster.kubectl.patch("configmap/shop", {"data": {"note": note}})
