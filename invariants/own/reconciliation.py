@@ -110,10 +110,7 @@ def controller_eventually_stops_writing(
             continue
         leaders = map(ProcessName, plane.controller_leaders(name))
         if activity.changes and not is_periodic(name):
-            yield (
-                f"{name} keeps writing, although nothing else changes: "
-                f"{_format_with_counts(activity.changes)}"
-            )
+            yield f"{name} keeps writing: {_format_with_counts(activity.changes)}"
         elif activity.failed and any(plane.processes[each].queue for each in leaders):
             yield f"{name} keeps failing and retrying: {_format_with_counts(activity.failed)}"
 

@@ -57,6 +57,13 @@ class WatchEvent:
     type: str
     object: FrozenJson
 
+    def summary(self) -> str:
+        """Return the type, and the status of an error: ``ERROR 410 (too old resource version)``."""
+        status: Any = self.object
+        if self.type != "ERROR":
+            return self.type
+        return f"ERROR {status['code']} ({status['message']})"
+
 
 @frozen
 class Watch:

@@ -214,7 +214,7 @@ class WatchEventsDelivered(Observation):
     def sentence(self) -> str:
         return (
             f"watch {self.watch} delivers "
-            f"{', '.join(event.type for event in self.events) or 'no events'}"
+            f"{', '.join(event.summary() for event in self.events) or 'no events'}"
         )
 
 

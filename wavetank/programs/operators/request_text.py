@@ -12,7 +12,7 @@ from wavetank.invariants.plurals import first_items
 from wavetank.invariants.served.final_state import is_timestamp
 from wavetank.model.api.json_text import parse_json_object, to_canonical_json
 from wavetank.model.api.kind_table import Kind
-from wavetank.model.api.object_codec import encode_object
+from wavetank.model.api.object_codec import SERVER_MANAGED_FIELDS, encode_object
 from wavetank.programs.serve.handler import IncomingRequest
 
 VERB_BY_HTTP_METHOD: Mapping[str, str] = {
@@ -33,12 +33,6 @@ MAX_LISTED_NAMES = 4
 
 KOPF_STATE_DESCRIPTION = "kopf's handler state"
 """The description of a write that changes nothing else."""
-
-_SERVER_MANAGED_FIELDS = (
-    "metadata.resourceVersion",
-    "metadata.generation",
-    "metadata.managedFields",
-)
 
 
 def describe_write(request: IncomingRequest, code: int, rows: Mapping[str, Kind]) -> str | None:
@@ -162,7 +156,7 @@ def changed_fields(
     versions = [encode_object(before), encode_object(after)]
     old, new = number_passwords(versions) if hide_passwords else versions
     changes = find_differences("", old, new)
-    return [each for each in changes if not each[0].startswith(_SERVER_MANAGED_FIELDS)]
+    return [each for each in changes if not each[0].startswith(SERVER_MANAGED_FIELDS)]
 
 
 def is_kopf_state_field(path: str, value: object = None) -> bool:

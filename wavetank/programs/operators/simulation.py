@@ -263,6 +263,9 @@ class OperatorSimulation(OperatorCluster):
         if events:
             self.log.append(f"{self.agenda.now:.3f} {len(events)} events of {watch[2]}")
             talk.tell(encode_watch_events(self.session, watch[1], events, True))
+            if events[-1].type == "ERROR":
+                status: Any = events[-1].object
+                self.tell(f"the operator's watch of {watch[2]} ends with ERROR {status['code']}")
         if fault_type == "dropped" or self.session.is_over(name):
             self._end(name, talk)
 

@@ -15,6 +15,7 @@ from wavetank.programs.operators.plan import OperatorPlan, attach_plan
 from wavetank.programs.operators.results import OperatorCounterexample
 from wavetank.programs.operators.shrinking import shrink_candidates
 from wavetank.programs.operators.time_limit import OutOfTimeError
+from wavetank.report.explanation.failures import explain_trace
 from wavetank.search.causes import Cause
 from wavetank.search.hunts.loop import SearchLoop, SearchStrategy, Violation
 from wavetank.search.shrinker import shrink_greedily
@@ -126,7 +127,7 @@ class OperatorStrategy(SearchStrategy[FailedPlan]):
         """Add a counterexample, with a trace that carries its plan."""
         plan, outcome, name = violation.example
         trace = attach_plan(outcome.cluster.trace(name), plan, self._hunt.runner.name)
-        self.found.append(OperatorCounterexample(plan, outcome, trace))
+        self.found.append(OperatorCounterexample(plan, outcome, explain_trace(trace)))
         self._last_run = plan, outcome
 
     def has_done_enough(self, loop: SearchLoop) -> bool:

@@ -57,7 +57,9 @@ def _watch_arrow(server: str, event: WatchEvent) -> Arrow:
     data: Any = event.object
     meta = data.get("metadata") or {}
     if not meta.get("name"):
-        return Arrow(server, EXTERNAL_CLIENTS_ID, event.type, traffic=MessageKind.WATCH)
+        fate = Fate.REJECTED if event.type == "ERROR" else Fate.DELIVERED
+        label = event.summary()
+        return Arrow(server, EXTERNAL_CLIENTS_ID, label, fate=fate, traffic=MessageKind.WATCH)
     key = "/".join(filter(None, (meta.get("namespace"), meta["name"])))
     group = data.get("apiVersion", "").rpartition("/")[0]
     kind = data.get("kind", "")
