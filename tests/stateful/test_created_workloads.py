@@ -7,7 +7,7 @@ from hypothesis import settings
 from hypothesis.stateful import invariant, rule
 
 from tests.checks.small_inputs import as_text, container, obj, workload
-from wavetank import ConfigMap, Create, add_controller, controller, decode_object, evolve
+from wavetank import ConfigMap, Create, add_controller, controller, decode_object, evolve, owner_of
 from wavetank.stateful import KubeMachine
 from wavetank.stateful.passes.statistics import pop_totals
 
@@ -28,7 +28,9 @@ def reconcile(view, key):
     note = source.data["note"]
     if (existing := view.get(kind, key)) is None:
         probed = container(readinessProbe={"tcpSocket": {"port": 80}})
-        yield Create(decoded(probed, kind=kind, name="shop", replicas=2))
+        wanted = decoded(probed, kind=kind, name="shop", replicas=2)
+        metadata = evolve(wanted.metadata, owner_references=(owner_of(source),))
+        yield Create(evolve(wanted, metadata=metadata))
     elif existing.metadata.annotations.get("note") != note:
         annotations = existing.metadata.annotations.set("note", note)
         metadata = evolve(existing.metadata, annotations=annotations)
