@@ -3,17 +3,15 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from typing import Any
 
 import pytest
 
 from wavetank.core.errors import BadInput
 from wavetank.core.models import model_named
-from wavetank.core.output.failure_listener import STOP_REASON
 from wavetank.core.platforms import relative_path
 from wavetank.core.runs.run import Run
-from wavetank.core.runs.shrink import shrink
 from wavetank.core.runs.step_failures import InvariantRaised
 from wavetank.core.traces.machines import find_machine
 from wavetank.core.traces.record import build_trace
@@ -103,13 +101,9 @@ def _find_violations(error: BaseException) -> Iterator[Any]:
 
 def _save_and_format(item: pytest.Item, violation: Any) -> str:
     """Save a violation's trace if it can be replayed, and return the formatted counterexample."""
-
-    def stop_session() -> None:
-        item.session.shouldfail = STOP_REASON
-
     trace = getattr(violation, "wavetank_trace", None) or violation.trace
     if isinstance(trace, Run):
-        trace = shrink_to_trace(trace, stop_session)
+        trace = _trace_of(trace)
     if trace is None:
         return "\n".join(format_run(violation))
     has_searched_on = hasattr(violation, "wavetank_has_searched_on")
@@ -142,8 +136,8 @@ def _wants_impact_search(trace: Trace) -> bool:
     return only is None or Level.REFERENCE.selector in only
 
 
-def shrink_to_trace(run: Run[Any], on_interrupt: Callable[[], None] = lambda: None) -> Trace | None:
-    """Shrink the run and return its trace.
+def _trace_of(run: Run[Any]) -> Trace | None:
+    """Return the trace of a run. A search has shrunk it, or else its steps are the test's own.
 
     Return None if it could not be replayed from a file: either its model is local to the test, or
     the unmodified model passes (the test injected a defect that has since been removed).
@@ -157,10 +151,7 @@ def shrink_to_trace(run: Run[Any], on_interrupt: Callable[[], None] = lambda: No
     violated = {finding.invariant.name for finding in run.findings}
     if violated.isdisjoint(finding.invariant.name for finding in replayed.findings):
         return None
-    shrunk = shrink(replayed, canonical=True)
-    if shrunk.interrupted:
-        on_interrupt()
-    return explain_trace(build_trace(shrunk.run, None, "rule machine", None))
+    return explain_trace(build_trace(replayed, None, "rule machine", None))
 
 
 def format_run(violation: InvariantViolation) -> list[str]:

@@ -62,7 +62,9 @@ from wavetank.model.etcd.watch_stream import WatchCreate, WatchResponse, is_empt
 from wavetank.model.semantic_types import MemberId
 from wavetank.stateful.clients.network import Request, breaks_watch, events_get_through
 from wavetank.stateful.clients.stale_reads import stale_reply
+from wavetank.stateful.clients.watch_problems import ended_watch, leaderless_watch
 from wavetank.stateful.execution.execution import Execution
+from wavetank.stateful.execution.scripts import WatchProblem
 from wavetank.stateful.runtime.rule_calls import ClientCall, rule_call, rule_calls
 from wavetank.stateful.runtime.seconds import is_duration
 from wavetank.stateful.user_code.call_sites import method_of
@@ -267,7 +269,9 @@ class EtcdClient:
         number = self._state.watched + 1
         self._execution.advance(OpenOwnWatch(self._name, server, f"t{number}", request), as_is=True)
         self._execution.follower_lag.note_current(server)
-        return EtcdWatch(self, number, resumes=resume, requires_leader=require_leader)
+        watch = EtcdWatch(self, number, resumes=resume, requires_leader=require_leader)
+        self._execution.calls.note_watch(watch)
+        return watch
 
     @property
     def _state(self) -> EtcdState:
@@ -340,11 +344,12 @@ class EtcdClient:
             return self._state.client(name).answers.get(call)
 
     def _note_contents(self, method: str, request: OwnRequest | WatchCreate) -> None:
-        """Let the report of a race show what a client has sent."""
+        """Let the report of a procedure show what a client has sent, and to which member."""
         rule_run = self._execution.rule_run
         call = None if rule_run is None else rule_run.present_call
         if call is None or method_of(call.name) != f"etcd.{method}":
             return
+        call.note_endpoint(self._endpoint)
         filters = [f", without {each}s" for each in getattr(request, "filters", ())]
         if filters or not call.shows_arguments:
             call.note_contents(request.sentence().removeprefix(f"{method} ") + "".join(filters))
@@ -408,6 +413,8 @@ class EtcdWatch:
         self._leader_deadline = inf
         self._cancel_reason = ""
         self._last_subscription: WatchSubscription | None = None
+        self._compacted = 0
+        self._name = _at("the watch")
         schedule = self._execution.time.raft_schedule
         if schedule is not None and (requires_leader or not resumes):
             schedule.call_after_each_step(self._observe_member)
@@ -456,6 +463,7 @@ class EtcdWatch:
     def cancel(self) -> None:
         """End the watch, and discard the events that have not been polled."""
         self._client._reject_in_invariant("cancel")
+        self._compacted = self._compact_revision()
         self._last_subscription = None
         self._close()
 
@@ -471,6 +479,23 @@ class EtcdWatch:
     def _is_open(self) -> bool:
         found = self._subscription
         return found is not None and bool(found.server) and not self._cancel_reason
+
+    def _compact_revision(self) -> int:
+        """Return the compaction that has ended the watch, or 0."""
+        found = self._subscription
+        return found.received[-1].compact_revision if found and found.received else self._compacted
+
+    def _problem(self) -> WatchProblem | None:
+        """Return why the watch gets no more events, unless only its owner has ended it."""
+        watch = f"t{self._number}"
+        if self._cancel_reason or self._compact_revision():
+            actions = self._execution.run.actions
+            reason = self._cancel_reason
+            return ended_watch(self._name, watch, actions, reason, self._compact_revision())
+        found = self._subscription
+        if found is None or not self._is_open or self._requires_leader:
+            return None
+        return leaderless_watch(self._name, self._client._state, found.server)
 
     def _has_news(self) -> bool:
         found = self._subscription

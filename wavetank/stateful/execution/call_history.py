@@ -5,9 +5,14 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from typing import TYPE_CHECKING
 
+from wavetank.model.interface import Action
 from wavetank.stateful.execution.call_outcomes import Refusal
 from wavetank.stateful.execution.scripts import RuleLog
+
+if TYPE_CHECKING:
+    from wavetank.stateful.clients.etcd_client import EtcdWatch
 
 
 class CallHistory:
@@ -20,6 +25,8 @@ class CallHistory:
     - ``failed_waits``: how often each method that waits has timed out.
     - ``first_skipped``: why a script first went on without one of its calls, or "".
     - ``lists_places``: whether the log of each call lists the places inside it.
+    - ``healed_fault``: a fault that a procedure's first call after it repairs, or None.
+    - ``watches``: the watches of etcd that the user's code has opened.
     """
 
     def __init__(self) -> None:
@@ -29,6 +36,8 @@ class CallHistory:
         self.failed_waits: Counter[str] = Counter()
         self.first_skipped = ""
         self.lists_places = False
+        self.healed_fault: Action | None = None
+        self.watches: list[EtcdWatch] = []
         self._on_last_injection: Callable[[], None] = lambda: None
 
     def note_rule(self, name: str) -> None:
@@ -50,6 +59,14 @@ class CallHistory:
     def note_failed_wait(self, method: str) -> None:
         """Record that a wait has timed out."""
         self.failed_waits[method] += 1
+
+    def note_watch(self, watch: EtcdWatch) -> None:
+        """Record that the user's code has opened a watch."""
+        self.watches.append(watch)
+
+    def heal_at_once(self, fault: Action) -> None:
+        """Let procedures repair this fault as soon as they can."""
+        self.healed_fault = fault
 
     def watch(self, on_last_injection: Callable[[], None] = lambda: None) -> None:
         """List the places of later calls, and call back just before a call's last injection."""

@@ -34,6 +34,7 @@ class CallRecord:
     - ``client``, ``function``: the number of the client that made it or 0, and its function.
     - ``is_background``: that is a background function.
     - ``contents``: a client's transaction or patch, which takes the place of the arguments.
+    - ``endpoint``: the member of etcd that the caller has chosen, or None.
     - ``answered``: if others ran before it had its result, the number of records and the second.
     - ``interrupted``: if it only marks an interruption, the call before or after which that fell.
     """
@@ -52,6 +53,7 @@ class CallRecord:
     function: str = ""
     is_background: bool = False
     contents: str = ""
+    endpoint: int | None = None
     answered: tuple[int, float] | None = None
     interrupted: CallRecord | None = None
 
@@ -105,6 +107,10 @@ class CallRecord:
     def note_contents(self, contents: str) -> None:
         """Record what a client has sent."""
         self.contents = contents or self.contents
+
+    def note_endpoint(self, member: int | None) -> None:
+        """Record the member to which the call goes."""
+        self.endpoint = member
 
     @property
     def shows_arguments(self) -> bool:

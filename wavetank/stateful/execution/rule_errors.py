@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, NoReturn
 
 from wavetank.core.errors import BadInput
 from wavetank.model.api.condition_status import ConditionTruthError
+from wavetank.model.interface import Action
 from wavetank.stateful.claims.own_invariants import invariant_that_raised
 from wavetank.stateful.execution.scripts import InvalidScript, RuleLog, is_test_failure
 from wavetank.stateful.runtime.callers import NotSimulated
@@ -48,13 +49,13 @@ class RuleErrors:
             return False
         return (is_test_failure(error) or is_spoilt) and not self.is_violation(error)
 
-    def faults_in_place(self) -> tuple[str, ...]:
+    def faults_in_place(self) -> tuple[Action, ...]:
         """Return the faults that have not been healed, except those of the rule's own calls."""
         actions = self._execution.run.actions
         injected = (actions[each.step] for each in self._log.injected if each.interruption is None)
         held = [fault for _, fault in self._execution.time.held_repairs()]
-        others = dict.fromkeys(e for e in (*actions[: self._first_step], *injected) if e in held)
-        return tuple(each.sentence() for each in others)
+        others = (*actions[: self._first_step], *injected)
+        return tuple(dict.fromkeys(each for each in others if each in held))
 
     def discard_run(self, error: BaseException) -> NoReturn:
         """End the run in which an injection has made a plain rule fail, and record a warning."""

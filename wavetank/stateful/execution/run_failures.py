@@ -61,6 +61,7 @@ def failure_from(execution: Execution[Any], error: BaseException) -> MachineFail
         factory=None if factory is type(execution.machine) else factory,
         procedures=tuple(execution.calls.procedures),
         options=execution.options,
+        watch_problems=tuple(filter(None, (each._problem() for each in execution.calls.watches))),
     )
 
 

@@ -109,9 +109,10 @@ def _format_rows(rows: Iterable[Row], calls: Sequence[CallRecord], file: str) ->
     width = max(len(_position(each, file)) for each in calls)
     for row in rows:
         lines = [f"{'...':>7}  {row}"] if isinstance(row, str) else _format(row, file, width)
+        is_kept = is_race or (isinstance(row, CallRecord) and bool(row.contents))
         for line in lines:
             text = hide_in_message(line)
-            yield from (_shorten_middle(text) if is_race else truncate_line(text)).split("\n")
+            yield from (_shorten_middle(text) if is_kept else truncate_line(text)).split("\n")
 
 
 def _shorten_middle(line: str) -> str:
@@ -149,7 +150,8 @@ def _format(call: CallRecord, file: str, width: int) -> Iterator[str]:
     result = call.result and f" -> {call.result}"
     second = f"{call.second:.{max(4 - len(str(int(call.second))), 0)}f}"  # fits the column
     second = second.rstrip("0").rstrip(".") if "." in second else second
-    yield f"{second:>5} s  {_position(call, file):<{width}}  {call}{result}"
+    endpoint = f" on member {call.endpoint}" if call.endpoint else ""
+    yield f"{second:>5} s  {_position(call, file):<{width}}  {call}{endpoint}{result}"
     yield from (mark(each) for each in call.injected if each not in earlier)
 
 
@@ -157,7 +159,7 @@ def _loop_key(call: CallRecord) -> Hashable:
     """Iterations may differ in the length of a wait, and in a result such as a revision."""
     if call.injected:
         return id(call)
-    return call.client, call.site, is_wait(call.name) or str(call), bool(call.error)
+    return call.client, call.site, is_wait(call.name) or str(call), call.endpoint, bool(call.error)
 
 
 def _fold_loops(calls: Sequence[CallRecord]) -> Iterator[Row]:

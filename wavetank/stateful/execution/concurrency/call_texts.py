@@ -62,8 +62,11 @@ def describe_response(result: object) -> str:
     from wavetank.model.etcd.watch_stream import WatchResponse
 
     match result:
-        case WatchResponse(canceled=True, cancel_reason=reason):
-            return f"canceled: {reason}" if reason else "canceled"
+        case WatchResponse(canceled=True, events=events, compact_revision=compacted):
+            reason = f"compacted up to revision {compacted}" if compacted else result.cancel_reason
+            ending = f"canceled: {reason}" if reason else "canceled"
+            texts = list(map(_describe_event, events))
+            return f"{join_first(texts, MAX_LISTED)}; {ending}" if texts else ending
         case WatchResponse(events=events):
             texts = list(map(_describe_event, events))
             return join_first(texts, MAX_LISTED) if texts else "no events"

@@ -1,0 +1,38 @@
+"""Decides whether a procedure's failure needs the faults that were still in place.
+
+A fault may only have set off the failure, or have no part in it. So the run is repeated with that
+fault healed at once.
+"""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from traceback import walk_tb
+
+from wavetank.model.interface import Action
+from wavetank.stateful.claims.own_invariants import original_error
+from wavetank.stateful.execution.script_replay import new_machine_from, run_script_on_new_machine
+from wavetank.stateful.execution.scripts import InvalidScript, MachineFailure, RuleLog
+from wavetank.stateful.pass_warnings import is_plain_test
+
+
+def lasting_faults(failure: MachineFailure, log: RuleLog) -> list[Action]:
+    """Return the faults whose repair avoids the failure. A plain test cannot be repeated."""
+    if is_plain_test(failure.machine):
+        return []
+    return [each for each in log.faults_left if not _fails_despite_repair(failure, each)]
+
+
+def _fails_despite_repair(failure: MachineFailure, fault: Action) -> bool:
+    with suppress(Exception, InvalidScript):
+        machine = new_machine_from(failure.factory or failure.machine, failure.script)
+        machine._wavetank.calls.heal_at_once(fault)
+        again, _ = run_script_on_new_machine(machine, failure.script, is_regression_test=True)
+        return again is not None and again.is_like(failure) and _origin(again) == _origin(failure)
+    return False
+
+
+def _origin(failure: MachineFailure) -> list[int]:
+    """Return the lines of the procedure through which its error has passed."""
+    frames = walk_tb(original_error(failure.error).__traceback__)
+    return [line for frame, line in frames if frame.f_code.co_name == failure.name]
