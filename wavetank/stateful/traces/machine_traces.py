@@ -73,6 +73,7 @@ from wavetank.stateful.traces.injections import (
     with_injections,
 )
 from wavetank.stateful.traces.notes import NOTES_TITLE, format_notes, recording_notes
+from wavetank.stateful.traces.open_faults import fixed_faults
 from wavetank.stateful.traces.rule_arguments import (
     dump_arguments,
 )
@@ -261,7 +262,8 @@ def _with_cause_of(
     if not observed and not failure.is_built_in:
         return trace
     run, reads = observed or (failure.run, None)
-    return with_cause(trace, run, reads, has_remedy=not failure.procedures)
+    fixed = set(fixed_faults(failure))
+    return with_cause(trace, run, reads, has_remedy=not failure.procedures, fixed_faults=fixed)
 
 
 def present_explanation(failure: MachineFailure, trace: Trace) -> tuple[Section, ...]:

@@ -1,19 +1,41 @@
-"""Decides whether a procedure's failure needs the faults that were still in place.
+"""Decides whether a failure needs a fault, where shrinking does not show that.
 
-A fault may only have set off the failure, or have no part in it. So the run is repeated with that
-fault healed at once.
+A fault that is still in place when a procedure fails may only have set off the failure, or have no
+part in it. So the run is repeated with that fault healed at once.
 """
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from contextlib import suppress
 from traceback import walk_tb
 
+from wavetank.core.runs.fair_loops import is_fault
 from wavetank.model.interface import Action
 from wavetank.stateful.claims.own_invariants import original_error
 from wavetank.stateful.execution.script_replay import new_machine_from, run_script_on_new_machine
-from wavetank.stateful.execution.scripts import InvalidScript, MachineFailure, RuleLog
+from wavetank.stateful.execution.scripts import (
+    InvalidScript,
+    MachineFailure,
+    RuleInvocation,
+    RuleLog,
+)
+from wavetank.stateful.options.definitions import definitions_of
 from wavetank.stateful.pass_warnings import is_plain_test
+
+
+def fixed_faults(failure: MachineFailure) -> Iterator[Action]:
+    """Yield the user's own faults in initializers and in the rule that fails. No run lacks them."""
+    rules = definitions_of(failure.machine).rule_options  # of those that are no initializers
+    for span in failure.spans:
+        call = span.entry
+        if isinstance(call, RuleInvocation) and (
+            call.rule not in rules or call.rule == failure.name
+        ):
+            injected = [each.event for each in call.inside]
+            for action in failure.run.actions[span.start : span.stop]:
+                if is_fault(failure.run.model, action) and action not in injected:
+                    yield action
 
 
 def lasting_faults(failure: MachineFailure, log: RuleLog) -> list[Action]:
