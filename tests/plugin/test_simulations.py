@@ -158,3 +158,30 @@ def test_the_default_storage_class_is_not_taken_for_a_typo(tank_simulation, tmp_
     (tmp_path / "app.yaml").write_text(as_text([workload(pod=claim_volumes()), claim()]))
     cluster = tank_simulation(tmp_path / "app.yaml")
     assert cluster.kubectl.patch("pvc/data", {"metadata": {"labels": {"backup": "daily"}}})
+
+
+VIOLATES_AN_INVARIANT = """
+from wavetank import always
+
+@always("kube")
+def few_pods(state):
+    if len(state.objects("Pod")) > 7:
+        yield "too many pods"
+
+def test_it(tank_simulation):
+    cluster = tank_simulation()
+    cluster.kubectl.set_image("web", "web:2")
+    cluster.run_for(5)
+    cluster.kubectl.scale("web", 9)
+    cluster.run_for(30)
+"""
+
+
+def test_a_violated_invariant_is_reported_with_the_tests_own_calls(tmp_path):
+    (tmp_path / "test_plain.py").write_text(VIOLATES_AN_INVARIANT)
+    lines = run_pytest_in_fork(tmp_path, "-q").stdout.lines
+    image, scale = (each for each in lines if "a user " in each)
+    assert "image web:2 " in image and "to 9 replicas" in scale
+    run_pytest_in_fork(tmp_path, "-q", "traces", "--tank-with", "test_plain.py").assert_outcomes(
+        failed=1
+    )
