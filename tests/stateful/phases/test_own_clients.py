@@ -196,8 +196,8 @@ def test_a_report_lists_the_calls_of_teardown():
             assert etcd.get("a").kvs
 
     report = dump_trace(trace_of(Audit))
-    assert "etcd.delete('a') -> DeleteRangeReply(" in report
-    assert "etcd.get('a') -> RangeReply(" in report
+    assert "etcd.delete('a') -> 0 deleted at revision" in report
+    assert "etcd.get('a') -> OK at revision" in report
 
 
 def test_a_cluster_names_the_alternatives_to_the_client(tank_simulation):
