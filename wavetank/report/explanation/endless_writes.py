@@ -75,7 +75,8 @@ def _changes_in(write: ApiEvent) -> Iterator[tuple[str, _Change]]:
         effect = "creates it" if write.verb == "created" else "deletes it"
         yield "", _Change(writer, effect, _is_users(write))
         return
-    for path, old, new in find_differences("", *map(encode_object, (write.before, write.obj))):
+    before = encode_object(write.before)
+    for path, old, new in find_differences("", before, encode_object(write.obj)):
         if not path.startswith(SERVER_MANAGED_FIELDS):
             yield path, _Change(writer, _describe_effect(old, new), _is_users(write))
 
