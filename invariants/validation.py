@@ -37,7 +37,9 @@ R = TypeVar("R")
 MAX_EVIDENCE_MESSAGES = 10_000
 """Maximum number of messages per evaluation. An invariant that yields more is assumed to loop."""
 
-FAILED_ASSERTIONS: ContextVar[dict[str, AssertionError]] = ContextVar("failed_assertions")
+FAILED_ASSERTIONS: ContextVar[dict[str, AssertionError] | None] = ContextVar(
+    "failed_assertions", default=None
+)
 """If a debugger sets it, it receives the last failed assertion of each invariant, by name."""
 
 
@@ -176,7 +178,8 @@ def wrap_with_validation(
         except AssertionError as error:
             if _is_raised_by_wavetank(error, function):
                 raise
-            FAILED_ASSERTIONS.get({})[function.__name__] = error
+            if (assertions := FAILED_ASSERTIONS.get()) is not None:
+                assertions[function.__name__] = error
             yield _assertion_message(error)
             return arguments[0] if is_monitor else None
         if not has_result and (value is False or (value and isinstance(value, str))):
