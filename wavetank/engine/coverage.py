@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from typing import Any
 
 from attrs import define, evolve, field, frozen
 
@@ -102,8 +101,6 @@ class Coverage:
     - ``passed_slice``: the slice on which the search ended, if no other workload can affect it.
     - ``failed_only_on_slice``: describes a failure there that the whole cluster did not repeat.
     - ``inside``: what was injected inside the user's rules.
-    - ``fails_if_closed``: the state in which a claim fails if servers close their ports at SIGTERM,
-      with the workloads and the images for which that is not declared.
     """
 
     timelines: TimelineCoverage | None = None
@@ -114,7 +111,6 @@ class Coverage:
     margins: tuple[str, ...] = ()
     limits: tuple[Limit, ...] = ()
     reducible_pods: int = 0
-    fails_if_closed: tuple[Any, list[str], list[str]] | None = None
     climbed: int = 0
     passed_slice: Reduction | None = None
     failed_only_on_slice: str = ""

@@ -53,18 +53,18 @@ def _search_all_sizes(client: Client[F], coverage: Coverage) -> TimelineOutcome[
     coverage.scope = scope_of(order.space, order)
     coverage.scope.largest_set = max(coverage.scope.largest_set, coverage.inside.largest_set)
     coverage.assumptions = tuple(describe_each(order.space, order))
-    _try_closing_ports(client, order.space, coverage)
+    if (outcome := _search_with_closed_ports(client, order.space)).failing_timeline is not None:
+        return with_fewest_assumptions(client, outcome)
     outcome = search_deeper(client, coverage)
     return climb(client, order, coverage) if outcome.failing_timeline is None else outcome
 
 
-def _try_closing_ports(client: Client[F], space: AssumptionSpace, coverage: Coverage) -> None:
-    """Play single disturbances as if servers closed their ports at SIGTERM."""
-    workloads, images = space.undeclared_servers()
-    if space.ranges.endpoints is None or not (workloads or images):
-        return
+def _search_with_closed_ports(client: Client[F], space: AssumptionSpace) -> TimelineOutcome[F]:
+    """Play single disturbances in which servers close their ports at SIGTERM, unless declared."""
+    if space.ranges.endpoints is None or not any(space.undeclared_servers()):
+        return TimelineOutcome()
     closing = evolve((LUCKIEST, *space.timings())[-1], closes_ports=True)
     with suppress(NotConverged):
         singles = new_timeline_search(client, closing, only_singles=True)
-        if (failure := play_search(client, singles, is_counted=False).failure) is not None:
-            coverage.fails_if_closed = failure.run.state, workloads, images
+        return play_search(client, singles, is_counted=False)
+    return TimelineOutcome()

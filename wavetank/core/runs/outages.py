@@ -40,6 +40,16 @@ class ActiveOutages:
         self._unready_pod_uids: dict[Action, str] = {}
         self._heal_times: dict[Action, int] = {}
 
+    def fork(self) -> ActiveOutages:
+        """Return the same outages, for a run that continues apart from this one."""
+        fork = ActiveOutages(self._model)
+        fork.held = dict(self.held)
+        fork.late = dict(self.late)
+        fork.durations = self.durations
+        fork._unready_pod_uids = dict(self._unready_pod_uids)
+        fork._heal_times = dict(self._heal_times)
+        return fork
+
     def note(self, before: Any, action: Action, after: Any) -> bool:
         """Record a step. Return whether it began or ended a fault."""
         rule = self._model.rule_of(action)

@@ -117,6 +117,8 @@ OUTAGE_TITLE = "Outage"
 
 CALLS_TITLE = "Calls"
 
+ASSUMED_TITLE = "Assumed"
+
 FIX_TITLE = "Fix"
 
 NO_FIX_TRIED = "none tried: "

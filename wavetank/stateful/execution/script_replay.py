@@ -162,3 +162,5 @@ def initialize_without_hypothesis(machine: ModelMachine[Any]) -> None:
     with errors_at(type(machine).__name__, InvalidScript):
         for call in missing_initializers(machine, MachineScript(())):
             call_without_hypothesis(machine, call, {})
+    if (journal := machine._wavetank.journal) is not None:
+        journal.note_claims()

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from copy import copy
 from typing import TYPE_CHECKING, Any
 
 from wavetank.core.runs.run import Run
@@ -47,6 +48,14 @@ class Watchers:
         self._meter: AvailabilityMeter | None = None
         self._control_plane_meter: ControlPlaneMeter | None = None
         self._write_ledger: WriteLedger | None = None
+
+    def fork(self) -> Watchers:
+        """Return watchers for a fork of the run, which know what its claims depend on."""
+        fork = Watchers(self._setup, self._uses)
+        if self.outages is not None:
+            fork.outages = RunOutages(self.outages.accepted, list(self.outages.disturbances))
+        fork.outage_timers = {name: copy(each) for name, each in self.outage_timers.items()}
+        return fork
 
     def observe(self, before: Any, action: Action, run: Run[Any], rule_run: RuleRun | None) -> None:
         """Add the step that the run has just taken from ``before``, perhaps inside a rule."""

@@ -13,6 +13,7 @@ from wavetank.manifests.inventory.placeholders import assumed_to_exist
 from wavetank.search.assumptions.assumptions import LUCKIEST
 from wavetank.stateful.claims.subjects import format_names
 from wavetank.stateful.options.accepted_findings import describe_accepted
+from wavetank.stateful.options.assumed_times import summarize_times
 from wavetank.stateful.options.placement_questions import (
     describe_questions,
 )
@@ -26,6 +27,7 @@ from wavetank.stateful.passes.pass_summary import (
 )
 from wavetank.stateful.passes.statistics import totals_of_run
 from wavetank.stateful.passes.user_code_counts import acceptances_of
+from wavetank.stateful.phases.plain_ending import times_of_second_run
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine
@@ -43,6 +45,8 @@ def describe_plain_run(test: str, machine: ModelMachine[Any]) -> str:
         assumed = [f"an election timeout of 1 s ({schedule.ticks_per_second} ticks)"]
     if setup.assumptions is not None:
         assumed.append(setup.assumptions.describe_durations(LUCKIEST) or "durations as declared")
+    if times := summarize_times(times_of_second_run(machine._wavetank)):
+        assumed.append(f"and for requests also {times}")
     facts = ["not tried: other faults, timings or orders of events", labelled("assumed", assumed)]
     facts += describe_skipped_invariants(totals.facts)
     cluster = cluster_config(run.config)

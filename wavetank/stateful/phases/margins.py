@@ -16,6 +16,7 @@ from hypothesis import settings
 from wavetank.core.output.brief import joined, with_brief
 from wavetank.core.runs.run import Run
 from wavetank.core.traces.disturbances import is_disturbance
+from wavetank.core.traces.trace import ASSUMED_TITLE
 from wavetank.engine.client import TimelineOutcome
 from wavetank.engine.load_margins import describe_load_margins
 from wavetank.engine.reduction import describe_slice
@@ -34,6 +35,7 @@ from wavetank.search.assumptions.durations import ENDPOINTS
 from wavetank.search.assumptions.leaders import describe_leaders
 from wavetank.search.reduction.reads import OutsideSlice
 from wavetank.stateful.execution.scripts import MachineFailure
+from wavetank.stateful.options.closing_servers import describe_closed_ports
 from wavetank.stateful.options.definitions import definitions_of
 from wavetank.stateful.phases.case_failures import CaseFailure
 from wavetank.stateful.phases.context import MachineTest
@@ -75,7 +77,7 @@ def add_assumed(test: MachineTest, failure: MachineFailure) -> None:
         lines.append(
             joined("this run is on ", where, "; reduce = False searches the whole cluster")
         )
-    add_section(failure.error, "Assumed", lines)
+    add_section(failure.error, ASSUMED_TITLE, lines)
 
 
 def _describe_assumptions(
@@ -84,6 +86,8 @@ def _describe_assumptions(
     run = failure.run
     if assumptions.longest or assumptions.chosen or _may_depend_on_probe_phase(run):
         yield joined(space.describe_durations(assumptions), "; the durations option changes these")
+    if assumptions.closes_ports:
+        yield describe_closed_ports(run.state, space)
     # The usual leaders are worth a line only if they are not the first host.
     topology = control_plane_of(run.state).config.control_plane
     leaders = {role: host for role, host in space.leaders.usual.items() if getattr(topology, role)}

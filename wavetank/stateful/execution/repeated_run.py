@@ -1,0 +1,129 @@
+"""Repeats what a plain test has done in a slower cluster, and checks its claims about requests.
+
+None of the test's code runs again, so its assertions, fixtures and side effects see one run.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Hashable, Sequence
+from contextlib import ExitStack
+from typing import TYPE_CHECKING, Any
+
+from wavetank.core.traces.disturbances import is_disturbance
+from wavetank.model.api.meta import controller_of, is_deleting
+from wavetank.model.api.pod import Pod
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.identity_cache import memoize_last_call
+from wavetank.model.interface import Action
+from wavetank.stateful.claims.request_claims import RequestClaim
+from wavetank.stateful.execution.execution import Execution
+from wavetank.stateful.execution.journal import Entry, Mark
+from wavetank.stateful.execution.run_status import RunMode
+from wavetank.stateful.execution.scripts import MachineScript
+from wavetank.stateful.options.machine_setup import OtherCluster, setup_in
+
+if TYPE_CHECKING:
+    from wavetank.stateful.base import ModelMachine
+
+QUIET_SECONDS = 60
+"""The time without a change of the pods after which the cluster will not catch up any further."""
+
+MAX_CATCH_UP_SECONDS = 3600
+"""The longest wait for pods that keep changing."""
+
+
+def new_execution(original: Execution[Any], config: Any) -> Execution[Any]:
+    """Return a run in another configuration, with no invariant and none of the user's code."""
+    machine: ModelMachine[Any] = object.__new__(type(original.machine))
+    machine._wavetank_factory = original.machine._wavetank_factory
+    machine._wavetank_test = original.test.for_other_clusters()
+    start = OtherCluster(config, frozenset())
+    setup = setup_in(start, original.setup)
+    setup.known.is_frozen = True
+    script = MachineScript((), start=start, fair_time=True)
+    execution = machine._wavetank = Execution(machine, setup, RunMode.REPLAY, script)
+    execution.note_built_in_attributes(vars(machine))
+    for name in execution.definitions.initializers:  # their steps are in the journal
+        execution.checks.end_rule(name)
+    execution.begin_script()
+    return execution
+
+
+def repeat_entries(execution: Execution[Any], entries: Sequence[Entry], began: int) -> None:
+    """Take the entries of a test whose clock ``began`` at that time, with the waits in between."""
+    pauses: list[ExitStack] = []
+    previous = began
+    for entry in entries:
+        if entry.follows_wait:
+            _repeat_wait(execution, entry, entry.plane.clock - previous)
+        previous = entry.plane.clock
+        if entry.event is Mark.BEGIN_UNCHECKED:
+            pauses.append(ExitStack())
+            pauses[-1].enter_context(execution.paused_checks())
+        elif entry.event is Mark.END_UNCHECKED:
+            pauses.pop().close()
+        elif isinstance(entry.event, RequestClaim):
+            execution.add_claim(entry.event)
+        elif isinstance(entry.event, Action):
+            _repeat_action(execution, entry.event)
+
+
+def _repeat_action(execution: Execution[Any], action: Action) -> None:
+    """Take a disturbance or a repair. The schedule takes any other step when it is due."""
+    schedule = execution.time.schedule
+    if action in schedule.outages.held:
+        execution.time.take_fair_steps(schedule.heal([action]))
+    elif is_disturbance(execution.run.model, action):
+        execution.advance_if_enabled(action, as_is=True)
+
+
+def _repeat_wait(execution: Execution[Any], entry: Entry, seconds: int) -> None:
+    """Wait as long as the test has, and longer if it may have waited for a state of its pods.
+
+    Checks that begin here count on that state too. An outage is never prolonged.
+    """
+    time = execution.time
+    begins_checks = isinstance(entry.event, RequestClaim) or entry.event is Mark.END_UNCHECKED
+    if entry.is_in_outage or not (entry.follows_read or begins_checks):
+        time.run_for(seconds)
+        return
+    due = time.clock + seconds
+    wanted = _progress_of(entry.plane)
+    if not time.step_until(lambda: time.clock >= due and _progress(execution) == wanted, due):
+        _catch_up(execution, wanted)
+    if time.clock > due:
+        time.run_for(execution.plane.config.endpoint_lag or 0)
+
+
+def _catch_up(execution: Execution[Any], wanted: Counter[Hashable]) -> None:
+    """Wait until the pods have got as far as ``wanted``, or have stopped changing."""
+    time = execution.time
+    end = time.clock + MAX_CATCH_UP_SECONDS
+    while (seen := _progress(execution)) != wanted and time.clock < end:
+        if not _wait_for_change(execution, seen):
+            return
+
+
+def _wait_for_change(execution: Execution[Any], seen: Counter[Hashable]) -> bool:
+    time = execution.time
+    return time.step_until(lambda: _progress(execution) != seen, time.clock + QUIET_SECONDS)
+
+
+def _progress(execution: Execution[Any]) -> Counter[Hashable]:
+    return _progress_of(execution.plane)
+
+
+def _progress_of(plane: ControlPlane) -> Counter[Hashable]:
+    """Count the pods by their controller, node and stage."""
+    return _count_pods(plane.stored_objects("Pod"))
+
+
+@memoize_last_call
+def _count_pods(pods: Sequence[Pod]) -> Counter[Hashable]:
+    return Counter(map(_stage_of, pods))
+
+
+def _stage_of(pod: Pod) -> Hashable:
+    owner = controller_of(pod) or pod.metadata
+    return owner.name, pod.spec.node_name, pod.status.ready, is_deleting(pod)
