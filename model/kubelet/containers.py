@@ -14,16 +14,23 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from attrs import field
+
 from wavetank.model.api.pod import Pod, restart_policy_of
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.container import IMAGE_CHANGED, IN_POST_START_HOOK, ContainerRun
-from wavetank.model.semantic_types import Moment, ObjectKey, Revision, Uid
+from wavetank.model.semantic_types import Moment, ObjectKey, Revision, Since, Uid
 from wavetank.model.values import frozen
 
 INITIAL_BACKOFF_SECONDS = 10
 MAX_BACKOFF_SECONDS = 300
 BACKOFF_RESET_SECONDS = 2 * MAX_BACKOFF_SECONDS
 """Seconds from a container's last restart to its exit after which its backoff resets."""
+
+MAX_RESTART_JITTER = 30
+"""``completeWork`` (pkg/kubelet/pod_workers.go) syncs a pod again when its backoff ends, or else
+after a minute. It adds up to half of that wait.
+"""
 
 
 @frozen
@@ -51,6 +58,7 @@ class DelayedChange:
     - ``previous``, ``previous_keys``: the object's revision and keys before it; 0 if it was absent.
     - ``pod``: the pod's UID.
     - ``due``: when it arrives, on the node's clock. None if the object was immutable.
+    - ``awaits_retry``: the volume's refresh is in back-off, so no earlier sync sees it either.
     """
 
     source: str
@@ -59,6 +67,7 @@ class DelayedChange:
     previous_keys: tuple[str, ...] = ()
     pod: Uid = Uid("")
     due: Moment | None = None
+    awaits_retry: bool = False
 
 
 @frozen
@@ -72,6 +81,7 @@ class KubeletMemory:
     - ``unreported``: the keys of other pods whose latest sync could not store their status.
     - ``must_register``: whether its Node was missing at startup, and it has not yet created it.
     - ``delayed``: the changes of mounted objects that are on their way to pods, oldest first.
+    - ``frozen_since``: by a pod's UID and a volume's name, since when that has lacked a source.
     """
 
     back_offs: BackOffs = FrozenMap()
@@ -81,6 +91,9 @@ class KubeletMemory:
     unreported: tuple[ObjectKey, ...] = ()
     must_register: bool = False
     delayed: tuple[DelayedChange, ...] = ()
+    frozen_since: FrozenMap[Uid, FrozenMap[str, Since]] = field(
+        default=FrozenMap(), metadata={"digest": False}
+    )
 
 
 def _backoff_delay(back_off: BackOff | None, finished_at: int) -> int:
@@ -92,12 +105,16 @@ def _backoff_delay(back_off: BackOff | None, finished_at: int) -> int:
     )
 
 
-def remaining_backoff_seconds(known: BackOff | None, finished_at: int, now: int) -> int:
+def remaining_backoff_seconds(
+    known: BackOff | None, finished_at: int, now: int, jitter: int = 0
+) -> int:
     """Return the seconds of backoff left before an exited container can restart.
 
-    ``known`` is the container's backoff state, or None before its first restart.
+    ``known`` is the container's backoff state, or None before its first restart. The restart is
+    up to ``jitter`` seconds late, but at most by half of the delay.
     """
-    return max(0, finished_at + _backoff_delay(known, finished_at) - now)
+    delay = _backoff_delay(known, finished_at)
+    return max(0, finished_at + delay + min(jitter, delay // 2) - now)
 
 
 def back_off_start(run: ContainerRun) -> Moment | None:

@@ -14,13 +14,6 @@ LISTED = (
         "k8s.io/endpointslice/topologycache",
     ),
     Difference(
-        "restarted-kubelet",
-        "Restarts a kubelet",
-        "Keeps its pods ready, as 1.35 does",
-        "Up to 1.34, makes its pods unready, so requests fail",
-        "feature gate ChangeContainerStatusOnKubeletRestart",
-    ),
-    Difference(
         "ended-mirror-pod",
         "Has a static pod that terminates, or an ordinary pod with a static pod's name",
         "Replaces the terminated mirror pod after a reboot, and replaces the ordinary pod at once",
@@ -28,26 +21,11 @@ LISTED = (
         "pkg/kubelet/kubelet.go",
     ),
     Difference(
-        "shortened-grace-period",
-        "Shortens the grace period of a terminating pod",
-        "Kills the containers sooner",
-        "May let them run for the first grace period",
-        "kubernetes/kubernetes#113717",
-    ),
-    Difference(
         "relabelled-revision",
         "Relabels a StatefulSet's ControllerRevision",
         "Removes the revision's owner reference if the selector no longer matches",
         "Keeps the owner reference",
         "pkg/controller/statefulset",
-    ),
-    Difference(
-        "daemonset-counts-deletions",
-        "Rolls out a DaemonSet that has adopted a pod",
-        "Respects `maxUnavailable`, unless you set `daemonset-counts-deletions` in "
-        "`KubeConfig.flags`",
-        "Can count a pod's deletion twice, and exceed `maxUnavailable` ([D22](reference/bugs.md))",
-        "pkg/controller/daemon",
     ),
     Difference(
         "all-nodes-unreachable",
@@ -90,13 +68,6 @@ LISTED = (
         "Rolls back to the previous revision",
         "Rejects the request",
         "pkg/apis/apps/v1/conversion.go",
-    ),
-    Difference(
-        "second-preemption",
-        "Removes a pod or adds a node while the deletion of a preempted pod is delayed",
-        "Holds the preempting pod back",
-        "May start a second preemption in 1.34 ([F22](reference/bugs.md))",
-        "kubernetes/kubernetes#134730",
     ),
     Difference(
         "quota-race",
@@ -155,13 +126,65 @@ LISTED = (
 
 EARLY = (
     Difference(
-        "crash-loop-jitter",
-        "Has a pod that becomes ready after `CrashLoopBackOff`",
-        "Restarts the container when its back-off ends",
-        "Restarts the container at the kubelet's next sync of the pod, several seconds later. "
-        "The jitter is up to 15 s in 1.34, and later up to half of the last wait, but at most "
-        "30 s.",
-        "pkg/kubelet/pod_workers.go",
+        "request-rate-limit",
+        "Writes over 230 objects of one kind between two Lease renewals, such as node heartbeats",
+        "Has no client rate limit",
+        "Sends 20 requests a second from each controller",
+        "kube-controller-manager --kube-api-qps",
+    ),
+    Difference(
+        "retry-rate-limit",
+        "Has the pods of over 15 ReplicaSets rejected in one second",
+        "Limits only the [retries](kubernetes-model.md#retries) of each key",
+        "Also retries at most ten keys a second, after a burst of 100",
+        "k8s.io/client-go/util/workqueue",
+    ),
+    Difference(
+        "equal-priority",
+        "Frees room for only one of two pending pods with equal priority and different owners",
+        "Follows the order of its queue",
+        "May choose the other pod",
+        "pkg/scheduler/backend/queue",
+    ),
+    Difference(
+        "nominated-anti-affinity",
+        "Creates a pod that only the anti-affinity of a preempting pod keeps off a node",
+        "Respects the anti-affinity",
+        "May bind the new pod, and then preempt it too",
+        "pkg/scheduler/framework/runtime",
+    ),
+    Difference(
+        "definition-back-off",
+        "Has a deleted CustomResourceDefinition that waits over ten minutes for its objects",
+        "Removes the definition with its last object",
+        "Backs off, after polling every 5 s at first",
+        "k8s.io/apiextensions-apiserver/pkg/controller/finalizer",
+    ),
+)
+"""These only make the model recover earlier, so they can make a missed deadline pass."""
+
+FIXED_UPSTREAM = (
+    Difference(
+        "recreate-beside-ended-pod",
+        "Rolls out a `Recreate` Deployment that has a Failed or Succeeded pod",
+        "Starts the new pods when the last old one is gone",
+        "Up to 1.34, may miss the exit of the last old pod, and wait for another watch event or "
+        "the progress deadline",
+        "pkg/controller/deployment/deployment_controller.go",
+    ),
+    Difference(
+        "restarted-kubelet",
+        "Restarts a kubelet",
+        "Keeps its pods ready, as 1.35 does",
+        "Up to 1.34, makes its pods unready, so requests fail",
+        "feature gate ChangeContainerStatusOnKubeletRestart",
+    ),
+    Difference(
+        "second-preemption",
+        "Removes a pod or adds a node while the deletion of a preempted pod is delayed",
+        "Holds the preempting pod back",
+        "May start a second preemption in 1.34 ([F22](reference/bugs.md))",
+        "kubernetes/kubernetes#134730",
     ),
     Difference(
         "statefulset-min-ready",
@@ -180,79 +203,14 @@ EARLY = (
         "kubernetes/kubernetes#135325 and #139161",
     ),
     Difference(
-        "request-rate-limit",
-        "Writes over 230 objects of one kind between two Lease renewals, such as node heartbeats",
-        "Has no client rate limit",
-        "Sends 20 requests a second from each controller",
-        "kube-controller-manager --kube-api-qps",
-    ),
-    Difference(
-        "retry-rate-limit",
-        "Has the pods of over 15 ReplicaSets rejected in one second",
-        "Limits only the [retries](kubernetes-model.md#retries) of each key",
-        "Also retries at most ten keys a second, after a burst of 100",
-        "k8s.io/client-go/util/workqueue",
-    ),
-    Difference(
-        "cordon-taint-retry",
-        "Has the fault `refuse_write` reject the update of a cordoned node's taint",
-        "Retries the update, unless you set `cordon-taint-skips-retry` in `KubeConfig.flags`",
-        "Waits until the Node next changes ([H20](reference/bugs.md))",
-        "pkg/controller/nodelifecycle",
-    ),
-    Difference(
-        "equal-priority",
-        "Frees room for only one of two pending pods with equal priority and different owners",
-        "Follows the order of its queue",
-        "May choose the other pod",
-        "pkg/scheduler/backend/queue",
-    ),
-    Difference(
-        "nominated-anti-affinity",
-        "Creates a pod that only the anti-affinity of a preempting pod keeps off a node",
-        "Respects the anti-affinity",
-        "May bind the new pod, and then preempt it too",
-        "pkg/scheduler/framework/runtime",
-    ),
-    Difference(
-        "first-node",
-        "Adds a node to a cluster that has pending pods and no nodes",
-        "Schedules the pods at once",
-        "Backs off for up to 10 s",
-        "pkg/scheduler/schedule_one.go",
-    ),
-    Difference(
         "job-keeps-deleted-pod",
         "Deletes one pod of a Job that has other ready pods",
         "Removes the pod when it has stopped",
         "Keeps the pod until the Job's back-off ends, in 1.34.3",
         "kubernetes/kubernetes#139428",
     ),
-    Difference(
-        "definition-back-off",
-        "Has a deleted CustomResourceDefinition that waits over ten minutes for its objects",
-        "Removes the definition with its last object",
-        "Backs off, after polling every 5 s at first",
-        "k8s.io/apiextensions-apiserver/pkg/controller/finalizer",
-    ),
-    Difference(
-        "watch-back-off-reset",
-        "Has two outages of the API server within two minutes, or one that lasts longer",
-        "Begins each outage with the shortest [back-off](reference/control-plane.md"
-        "#the-back-off-of-watches), and never resets it during one",
-        "Resets the back-off every two minutes in 1.36, and before that after two minutes without "
-        "a retry. A second outage can therefore end later, and in 1.36 a long one sooner.",
-        "k8s.io/client-go/tools/cache/reflector.go",
-    ),
-    Difference(
-        "frozen-volume-back-off",
-        "Restores a key or an object that a running pod's volume lacked",
-        "Refreshes the volume within 90 s",
-        "Retries the mount with a back-off of up to 122 s",
-        "pkg/volume/util/nestedpendingoperations",
-    ),
 )
-"""These only make the model recover earlier, so they can make a missed deadline pass."""
+"""The model differs in these only from Kubernetes 1.34, on which the recordings were made."""
 
 HARMLESS = (
     Difference(

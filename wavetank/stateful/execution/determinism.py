@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any
 from wavetank.core.secrets.secret_texts import hide_in_message
 from wavetank.model.interface import Action
 from wavetank.stateful.execution.scripts import RuleInvocation, RuleLog
+from wavetank.stateful.pass_warnings import Undecided
 from wavetank.stateful.user_code.call_sites import method_of
 
 if TYPE_CHECKING:
@@ -41,7 +42,7 @@ class DeterminismCheck:
                 f"{found}; use no random names or real time, and create lists and dicts in __init__"
             )
         if name in self.differences:
-            execution.gaps[UNREPEATABLE + name] = self.differences[name]
+            execution.gaps[UNREPEATABLE + name] = Undecided(self.differences[name])
 
     def _first_difference(self, execution: Execution[Any], log: RuleLog) -> str:
         config = execution.setup.start.config
@@ -54,15 +55,14 @@ class DeterminismCheck:
         except Exception:  # the user's arguments cannot be compared, so they may differ
             return ""
         for number, call in enumerate(log.records, 1):
-            history = hash((history, call.second, call.steps))
+            history = hash((history, call.second, call.steps, *call.injected))
             if call.is_interruption:
-                history = hash((history, *call.injected))
                 continue
             name = method_of(call.name) if has_clients else call.name
             text = f"{name} on line {call.site[-1].number}" if call.site else name
             if found := self._compare_call(history, number, text):
                 return found
-            history = hash((history, bool(call.error), *call.injected))
+            history = hash((history, bool(call.error)))
         if log.seconds is None:  # it was cut short
             return ""
         history = hash((history, log.seconds, len(execution.run.actions)))

@@ -7,16 +7,12 @@ from functools import partial
 from typing import Any
 
 from wavetank.core.runs.step_failures import InvariantRaised
-from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.invariant import InvariantViolation, Kind, is_user_declared
 from wavetank.model.api.field_hints import add_field_hint
 from wavetank.stateful.claims.own_invariants import (
     SubjectsFailed,
     invariant_that_raised,
 )
-from wavetank.stateful.differences.controllers import uncollected_orphans
-from wavetank.stateful.differences.history import RunHistory
-from wavetank.stateful.differences.silent_nodes import unnoticed_silences
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.execution.run_status import RunPhase
 from wavetank.stateful.execution.scripts import MachineFailure, RuleInvocation
@@ -90,12 +86,6 @@ def _needs_added_checks(execution: Execution[Any], error: BaseException) -> bool
 def _missing_parts(execution: Execution[Any]) -> Iterator[str]:
     """Yield what the cluster lacks. A machine's summary already names omitted system objects."""
     yield from unsimulated_causes(execution.gaps)
-    if execution.setup.assumptions is not None:
-        start = control_plane_of(execution.setup.start.state)
-        history = RunHistory(start, execution.plane, execution.watchers.silence_watch.silences)
-        yield from uncollected_orphans(history)
-        if is_plain_test(execution.machine):  # it may have waited for the node to be noticed
-            yield from filter(None, unnoticed_silences(history))
     if is_plain_test(execution.machine):
         yield from execution.setup.omissions
 
