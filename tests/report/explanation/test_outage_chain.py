@@ -26,7 +26,6 @@ from wavetank.stateful import (
     writes_succeed,
 )
 
-pytestmark = pytest.mark.filterwarnings("ignore:.*endpoint changes take no time")
 
 
 @pytest.fixture

@@ -9,16 +9,21 @@ from attrs import frozen
 
 from wavetank.core.runs.fair_schedule import is_fair_work
 from wavetank.core.traces.disturbances import is_disturbance
-from wavetank.model.api.meta import controller_of
+from wavetank.invariants.deadlines.repairs import control_plane_of
+from wavetank.manifests.inventory.workloads import POD_SOURCE_KINDS
+from wavetank.model.api.meta import KubeObject, controller_of, key_of
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.edit_operations import DeleteMatching
-from wavetank.model.cluster.users import DeleteObject, Uncordon
+from wavetank.model.cluster.users import DeleteObject, DeletePod, Uncordon
 from wavetank.model.interface import Action
 from wavetank.stateful.claims.request_claims import RequestClaim, request_claim_of
 
 if TYPE_CHECKING:
     from wavetank.stateful.execution.execution import Execution
+
+_APPLICATION_KINDS = frozenset((*POD_SOURCE_KINDS, "Namespace", "Service", "Ingress", "HTTPRoute"))
+"""The kinds whose deletion can remove what a claim is about."""
 
 
 class Mark(Enum):
@@ -59,15 +64,19 @@ class Ending:
 class Journal:
     """The disturbances, repairs and claims about requests of one plain test.
 
-    A *clean-up* begins with the deletion of an object that nothing recreates, and only further
-    such deletions, repairs and waits follow. The claims are judged as if it had not happened.
+    A *final deletion* removes a part of an application for good, and only other deletions, repairs
+    and waits follow it. It may be a clean-up, so the journal keeps the test as it was before.
+
+    - ``ends_with_clean_up``: a final deletion has removed an object of the initial manifests, and
+      the test has not waited for any effect of that.
     """
 
     def __init__(self, execution: Execution[Any]) -> None:
         self._execution = execution
         self._entries: list[Entry] = []
         self._claims: set[RequestClaim] = set()
-        self._before_clean_up: Ending | None = None
+        self._before_final_deletions: list[Ending] = []
+        self.ends_with_clean_up = False
         self._has_waited = False
         self._has_read = False
         self._open_pauses = 0
@@ -81,24 +90,26 @@ class Journal:
         """Record the step that the run is about to take."""
         model = self._execution.run.model
         is_own = is_disturbance(model, action)
-        if is_own and _deletes_for_good(self._execution.plane, action):
-            self._before_clean_up = self.ending()
+        if is_own and (deleted := _deleted_object(self._execution.plane, action)) is not None:
+            self._note_deletion(deleted)
         elif is_own and not isinstance(action, Uncordon):
-            self._before_clean_up = None
+            self._forget_deletions()
         if is_own or not (isinstance(action, PassTime) or is_fair_work(model, action)):
             self._add(action)  # it may be a repair
         if not is_own:
             self._has_waited = True
+        if isinstance(action, PassTime):
+            self.ends_with_clean_up = False
         self._has_read = False
         self._has_left_pause = False
 
     def note_claims(self) -> None:
         """Record the claims about requests that are checked from now on."""
+        self._forget_deletions()
         for each in self._execution.own_invariants.invariants:
             claim = request_claim_of(each.function)
             if claim is not None and claim not in self._claims:
                 self._claims.add(claim)
-                self._before_clean_up = None
                 self._add(claim)
 
     def begin_pause(self) -> None:
@@ -112,10 +123,24 @@ class Journal:
         self._has_left_pause = True
         self._add(Mark.END_UNCHECKED)
 
-    def ending(self) -> Ending:
-        """Return the test as it is now, or as it was before its clean-up."""
-        if self._before_clean_up is not None:
-            return self._before_clean_up
+    def endings(self) -> list[Ending]:
+        """Return the test as it is now, and before each series of final deletions, latest first."""
+        return [self._ending(), *reversed(self._before_final_deletions)]
+
+    def _note_deletion(self, deleted: KubeObject) -> None:
+        if deleted.kind not in _APPLICATION_KINDS or controller_of(deleted) is not None:
+            return
+        if self._has_waited or not self._before_final_deletions:
+            self._before_final_deletions.append(self._ending())
+        start = control_plane_of(self._execution.setup.start.state)
+        if start.stored_object(deleted.kind, key_of(deleted)) is not None:
+            self.ends_with_clean_up = True
+
+    def _forget_deletions(self) -> None:
+        self._before_final_deletions.clear()
+        self.ends_with_clean_up = False
+
+    def _ending(self) -> Ending:
         is_excused = self._open_pauses or self._has_left_pause
         entries = (*self._entries, self._entry(Mark.END_OF_TEST))
         return Ending(entries, None if is_excused else self._execution.fork())
@@ -129,14 +154,16 @@ class Journal:
         return Entry(event, self._execution.plane, self._has_waited, self._has_read, is_in_outage)
 
 
-def _deletes_for_good(plane: ControlPlane, action: Action) -> bool:
-    """Return whether an action deletes an object without a controller, other than a Node."""
+def _deleted_object(plane: ControlPlane, action: Action) -> KubeObject | None:
+    """Return the object, other than a Node, that an action deletes."""
     if isinstance(action, DeleteObject):
         kind, _, key = action.obj.partition(" ")
     elif isinstance(action, DeleteMatching):
         kind = plane.config.deletions[action.deletion].kind
         key = action.key
+    elif isinstance(action, DeletePod):
+        kind = "Pod"
+        key = action.pod
     else:
-        return False
-    deleted = plane.stored_object(kind, key)
-    return deleted is not None and kind != "Node" and controller_of(deleted) is None
+        return None
+    return None if kind == "Node" else plane.stored_object(kind, key)

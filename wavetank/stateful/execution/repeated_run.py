@@ -50,13 +50,18 @@ def new_execution(original: Execution[Any], config: Any) -> Execution[Any]:
     return execution
 
 
-def repeat_entries(execution: Execution[Any], entries: Sequence[Entry], began: int) -> None:
-    """Take the entries of a test whose clock ``began`` at that time, with the waits in between."""
+def repeat_entries(
+    execution: Execution[Any], entries: Sequence[Entry], began: int, settling: int
+) -> None:
+    """Take the entries of a test whose clock ``began`` at that time, with the waits in between.
+
+    In this cluster, the effects of a change last up to ``settling`` seconds longer.
+    """
     pauses: list[ExitStack] = []
     previous = began
     for entry in entries:
         if entry.follows_wait:
-            _repeat_wait(execution, entry, entry.plane.clock - previous)
+            _repeat_wait(execution, entry, entry.plane.clock - previous, settling)
         previous = entry.plane.clock
         if entry.event is Mark.BEGIN_UNCHECKED:
             pauses.append(ExitStack())
@@ -64,9 +69,15 @@ def repeat_entries(execution: Execution[Any], entries: Sequence[Entry], began: i
         elif entry.event is Mark.END_UNCHECKED:
             pauses.pop().close()
         elif isinstance(entry.event, RequestClaim):
-            execution.add_claim(entry.event)
+            _repeat_claim(execution, entry.event)
         elif isinstance(entry.event, Action):
             _repeat_action(execution, entry.event)
+
+
+def _repeat_claim(execution: Execution[Any], claim: RequestClaim) -> None:
+    """Without a lag, a container's exit and its endpoint's removal count as simultaneous."""
+    has_lag = execution.plane.config.endpoint_lag
+    execution.add_claim(claim if has_lag else claim.ignoring_instants())
 
 
 def _repeat_action(execution: Execution[Any], action: Action) -> None:
@@ -78,10 +89,11 @@ def _repeat_action(execution: Execution[Any], action: Action) -> None:
         execution.advance_if_enabled(action, as_is=True)
 
 
-def _repeat_wait(execution: Execution[Any], entry: Entry, seconds: int) -> None:
+def _repeat_wait(execution: Execution[Any], entry: Entry, seconds: int, settling: int) -> None:
     """Wait as long as the test has, and longer if it may have waited for a state of its pods.
 
-    Checks that begin here count on that state too. An outage is never prolonged.
+    Checks that begin here count on that state too, and must not see the effects of earlier steps.
+    An outage is never prolonged.
     """
     time = execution.time
     begins_checks = isinstance(entry.event, RequestClaim) or entry.event is Mark.END_UNCHECKED
@@ -92,7 +104,9 @@ def _repeat_wait(execution: Execution[Any], entry: Entry, seconds: int) -> None:
     wanted = _progress_of(entry.plane)
     if not time.step_until(lambda: time.clock >= due and _progress(execution) == wanted, due):
         _catch_up(execution, wanted)
-    if time.clock > due:
+    if begins_checks:
+        time.run_for(settling)
+    elif time.clock > due:
         time.run_for(execution.plane.config.endpoint_lag or 0)
 
 

@@ -2,15 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from typing import Any
 
 from attrs import evolve, fields
 
 from wavetank.core.variants.restrictions import cluster_config, with_cluster_config
+from wavetank.manifests.inventory.workloads import POD_SOURCE_KINDS
+from wavetank.model.api.meta import key_of
+from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.endpoint_lag import DEFAULT_ENDPOINT_LAG
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.kubelet.durations import workload_keys
 from wavetank.model.machines.behaviour import ANY_WORKLOAD
 from wavetank.model.services.load_balancer import MIN_HEALTH_CHECK_SECONDS
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions, AssumptionSpace
@@ -32,8 +36,8 @@ _MEANINGS = {
 _LAG_KEY = f"{ENDPOINTS} {ANY_WORKLOAD}"
 
 
-def assumed_times(space: AssumptionSpace) -> Assumptions:
-    """Return a value for each time that is not declared; ``LUCKIEST`` if all of them are."""
+def assumed_times(space: AssumptionSpace, end: ControlPlane) -> Assumptions:
+    """Return a value for each undeclared time of a run with this ``end``, or else ``LUCKIEST``."""
     ranges = space.ranges
     chosen = {}
     if ranges.endpoints is not None and ranges.endpoints.is_declared:
@@ -45,18 +49,36 @@ def assumed_times(space: AssumptionSpace) -> Assumptions:
     if not _cluster(space.config).durations:
         seconds = max(lag, DEFAULT_ENDPOINT_LAG) + STARTUP_BEYOND_LAG
         for key, own in ranges.by_workload.items():
-            if STARTUP in own and not own[STARTUP].is_declared:
-                chosen |= {f"{STARTUP} {part}": seconds for part in ranges.keys_of(key, STARTUP)}
+            startup = own.get(STARTUP)
+            if startup is None or startup.is_declared or startup.least == startup.most:
+                continue
+            if key != ANY_WORKLOAD or _has_other_workloads(end, ranges.by_workload):
+                for part in ranges.keys_of(key, STARTUP):
+                    chosen[f"{STARTUP} {part}"] = min(seconds, startup.most)
     return Assumptions(chosen=FrozenMap(chosen), closes_ports=any(space.undeclared_servers()))
 
 
+def _has_other_workloads(end: ControlPlane, known: Collection[str]) -> bool:
+    """Return whether the test has applied a workload that is not known, or a controller has."""
+    applied = (each for each in end.config.edits if each.kind in POD_SOURCE_KINDS)
+    if any(key_of(each) not in known for each in applied):
+        return True
+    return any(set(workload_keys(pod)).isdisjoint(known) for pod in end.stored_objects("Pod"))
+
+
+def settling_seconds(assumptions: Assumptions) -> int:
+    """Return by how much the assumptions can delay the last effect of a change to the pods."""
+    return sum(_seconds_by_duration(assumptions).values())
+
+
 def without_each(assumptions: Assumptions) -> Iterator[Assumptions]:
-    """Yield the assumptions without the closed ports, and without each kind of duration."""
+    """Yield the assumptions without the closed ports, and without each duration but the lag."""
     if assumptions.closes_ports:
         yield evolve(assumptions, closes_ports=False)
     for name in _seconds_by_duration(assumptions):
-        others = {k: n for k, n in assumptions.chosen.items() if not k.startswith(f"{name} ")}
-        yield evolve(assumptions, chosen=FrozenMap(others))
+        if name != ENDPOINTS:
+            others = {k: n for k, n in assumptions.chosen.items() if not k.startswith(f"{name} ")}
+            yield evolve(assumptions, chosen=FrozenMap(others))
 
 
 def with_times(config: Any, space: AssumptionSpace, assumptions: Assumptions) -> Any:
@@ -89,7 +111,11 @@ def summarize_times(assumptions: Assumptions) -> str:
 
 
 def _seconds_by_duration(assumptions: Assumptions) -> dict[str, int]:
-    return {key.partition(" ")[0]: seconds for key, seconds in assumptions.chosen.items()}
+    longest: dict[str, int] = {}
+    for key, seconds in assumptions.chosen.items():
+        name = key.partition(" ")[0]
+        longest[name] = max(seconds, longest.get(name, 0))
+    return longest
 
 
 def _cluster(config: Any) -> KubeConfig:

@@ -16,12 +16,13 @@ from wavetank.invariants.invariant import is_user_declared
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
 from wavetank.stateful.claims.request_claims import is_request_claim
 from wavetank.stateful.execution.execution import Execution
-from wavetank.stateful.execution.journal import Ending
+from wavetank.stateful.execution.journal import Ending, Journal
 from wavetank.stateful.execution.repeated_run import new_execution, repeat_entries
 from wavetank.stateful.execution.scripts import is_test_failure
 from wavetank.stateful.options.assumed_times import (
     assumed_times,
     describe_times,
+    settling_seconds,
     with_times,
     without_each,
 )
@@ -42,16 +43,15 @@ def decide_claims(execution: Execution[Any], *, explains: bool) -> LateFailure |
     has_expected_failure = execution.own_invariants.has_failed or execution.run.findings
     if execution.journal is None or has_expected_failure or not _has_open_checks(execution):
         return None
-    ending = execution.journal.ending()
-    if (fork := ending.fork) is not None:
-        steps = len(fork.run.actions)
-        if error := _error_of(fork.time.play_out):
-            line = f"nothing is healed or changed after step {steps}, where the test has ended"
-            return LateFailure(error, fork, (line,))
+    ending = _play_on_from_last_step(execution.journal)
+    if isinstance(ending, LateFailure):
+        return ending
     assumptions = times_of_second_run(execution)
-    if (failure := _repeat_under(assumptions, execution, ending)) is None:
-        return None
-    return _with_fewest(assumptions, failure, execution, ending) if explains else failure
+    failure = _repeat_under(assumptions, execution, ending)
+    if failure is None or not explains:
+        return failure
+    # A report explains the latest query of the claim, so the run that it shows must be the last.
+    return _repeat_under(_fewest(assumptions, execution, ending), execution, ending) or failure
 
 
 def times_of_second_run(execution: Execution[Any]) -> Assumptions:
@@ -61,7 +61,7 @@ def times_of_second_run(execution: Execution[Any]) -> Assumptions:
     has_request_claim = any(is_request_claim(each.function) for each in claims.invariants)
     if space is None or claims.has_failed or not has_request_claim:
         return LUCKIEST
-    return assumed_times(space)
+    return assumed_times(space, execution.plane)
 
 
 def _has_open_checks(execution: Execution[Any]) -> bool:
@@ -71,6 +71,31 @@ def _has_open_checks(execution: Execution[Any]) -> bool:
         or any(map(is_user_declared, run.checker.invariants))
         or run.checker.last_deadline(run.readings) > execution.plane.clock
     )
+
+
+def _play_on_from_last_step(journal: Journal) -> Ending | LateFailure:
+    """Return the latest ending after which the claims hold, or else the failure of the earliest.
+
+    A final deletion thus fails nothing by removing what a claim is about, but can repair an outage.
+    """
+    ending, *earlier = journal.endings()
+    failure = _play_on(ending)
+    if failure is None and journal.ends_with_clean_up:  # it must not hide a stuck operation
+        return _play_on(earlier[0]) or ending
+    while failure is not None and earlier:
+        ending = earlier.pop(0)
+        failure = _play_on(ending)
+    return failure or ending
+
+
+def _play_on(ending: Ending) -> LateFailure | None:
+    if (fork := ending.fork) is None:
+        return None
+    seconds = fork.plane.clock - control_plane_of(fork.setup.start.state).clock
+    if (error := _error_of(fork.time.play_out)) is None:
+        return None
+    line = f"the test ends at {seconds} s, and the cluster then plays on with its faults in place"
+    return LateFailure(error, fork, (line,))
 
 
 def _repeat_under(
@@ -83,7 +108,8 @@ def _repeat_under(
     second = new_execution(execution, with_times(execution.run.config, space, assumptions))
 
     def repeat() -> None:
-        repeat_entries(second, ending.entries, control_plane_of(execution.setup.start.state).clock)
+        began = control_plane_of(execution.setup.start.state).clock
+        repeat_entries(second, ending.entries, began, settling_seconds(assumptions))
         if ending.fork is not None:
             second.time.play_out()
 
@@ -95,13 +121,12 @@ def _repeat_under(
     return LateFailure(error, second, tuple(assumed))
 
 
-def _with_fewest(
-    assumptions: Assumptions, failure: LateFailure, execution: Execution[Any], ending: Ending
-) -> LateFailure:
+def _fewest(assumptions: Assumptions, execution: Execution[Any], ending: Ending) -> Assumptions:
+    """Return those of the assumptions that a failure needs."""
     for fewer in without_each(assumptions):
-        if simpler := _repeat_under(fewer, execution, ending):
-            return _with_fewest(fewer, simpler, execution, ending)
-    return failure
+        if _repeat_under(fewer, execution, ending):
+            return _fewest(fewer, execution, ending)
+    return assumptions
 
 
 def _error_of(play: Callable[[], None]) -> BaseException | None:
