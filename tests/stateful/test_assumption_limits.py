@@ -1,7 +1,5 @@
 """Other assumptions raise no false alarm, and a pass claims no more than it has covered."""
 
-import warnings
-
 import pytest
 from attrs import evolve
 
@@ -135,13 +133,3 @@ def test_a_generated_cluster_says_that_nothing_was_varied():
         pass
 
     assert "neither durations nor placement were varied" in run_test(Generated)
-
-
-@pytest.mark.slow
-def test_a_claim_in_a_plain_test_says_that_it_assumes_no_lag(tank_simulation, app):
-    manifests = app(web(), SERVICE).manifests
-    with pytest.warns(UserWarning, match="a missing preStop hook or readiness probe") as caught:
-        tank_simulation(manifests).claim(requests_succeed("web"))
-    assert caught.pop(UserWarning).filename == __file__
-    with warnings.catch_warnings(action="error", category=UserWarning):
-        tank_simulation(manifests, durations={"endpoints": 0}).claim(requests_succeed("web"))

@@ -27,7 +27,6 @@ from wavetank.stateful import (
 )
 
 
-
 @pytest.fixture
 def start(tank_simulation, shared_starts, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)

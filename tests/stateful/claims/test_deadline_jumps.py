@@ -156,6 +156,8 @@ def test_requests_that_begin_to_fail_inside_a_jump(
     cluster.claim(requests_succeed("web", within=limit, connection_seconds=10))
     assert cluster.kubectl.scale("web", 0)
     assert fails(cluster, step, wait=27) == is_overdue
+    with cluster.unchecked():  # the Service stays down
+        cluster.run_for(1)
 
 
 def test_what_a_rule_has_changed_is_seen_in_the_next_second(tank_simulation):

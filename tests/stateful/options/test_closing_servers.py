@@ -1,4 +1,4 @@
-"""Servers that stop accepting connections at SIGTERM, and passes that depend on the opposite."""
+"""Servers that stop accepting connections at SIGTERM, and claims that depend on the opposite."""
 
 import pytest
 
@@ -7,7 +7,6 @@ from tests.stateful.test_container_timing import run_machine
 from tests.stateful.traffic_apps import app, write
 from wavetank import Behaviour
 from wavetank.core.errors import BadInput
-from wavetank.stateful import WeakPassWarning, requests_succeed
 
 pytestmark = pytest.mark.filterwarnings("error::wavetank.stateful.WeakPassWarning")
 
@@ -73,41 +72,21 @@ def test_a_wrong_declaration_is_an_error(start, options, message):
         start(**options)
 
 
-IN_DURATIONS = 'declare "web": {"accepts_after_sigterm": False} in durations, or True'
-IN_BEHAVIOUR = "declare accepts_after_sigterm=False in the Behaviour of web:1, or True"
-PLAIN_SHUTDOWN = {"durations": {"web": {"shutdown": 25}, "endpoints": 2}}
-UNDECLARED = [(PLAIN_SHUTDOWN, IN_DURATIONS), (in_behaviours(None), IN_BEHAVIOUR)]
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(("options", "advice"), UNDECLARED)
-def test_a_plain_test_warns_only_if_an_answer_depends_on_accepting(start, options, advice):
-    with pytest.warns(WeakPassWarning, match=advice) as caught:
-        assert not failures_after_a_deletion(start(**options))
-    assert len(caught) == 1
-    assert not failures_after_a_deletion(start(sleep=5, **options))
-
-
-@pytest.mark.slow
-def test_a_claim_warns_only_if_the_outage_would_be_too_long(start):
-    def delete_under_claim(within):
-        cluster = start(**PLAIN_SHUTDOWN)
-        cluster.claim(requests_succeed("web", within=within))
-        cluster.kubectl.delete(cluster.state.pods_of("web")[0])
-        cluster.run_for(6)
-
-    delete_under_claim(5)
-    with pytest.warns(WeakPassWarning, match=IN_DURATIONS):
-        delete_under_claim(1)
+IN_DURATIONS = 'declare "web": {"accepts_after_sigterm": True} in durations'
+IN_BEHAVIOUR = "declare accepts_after_sigterm=True in the Behaviour of web:1"
+ONLY_SHUTDOWN = {"durations": {"web": {"shutdown": 25}, "endpoints": 2}}
+UNDECLARED = [(ONLY_SHUTDOWN, IN_DURATIONS), (in_behaviours(None), IN_BEHAVIOUR)]
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("vary", [(), ("durations",)])
-@pytest.mark.parametrize(("options", "advice"), UNDECLARED)
-def test_a_machine_warns_only_if_its_pass_depends_on_accepting(tmp_path, options, advice, vary):
-    with playing_only_singles(), pytest.warns(WeakPassWarning, match=advice):
+@pytest.mark.parametrize(("options", "advice"), UNDECLARED, ids=["durations", "behaviour"])
+def test_a_machine_fails_if_its_claim_depends_on_accepting(tmp_path, options, advice, vary):
+    with playing_only_singles(), pytest.raises(AssertionError) as caught:
         run_machine(tmp_path, app(sleep=0), vary=vary, **options)
-    run_machine(tmp_path, app(sleep=5), vary=vary, **options)
+    assert advice in " ".join(" ".join(caught.value.__notes__).split())
+    with playing_only_singles():
+        run_machine(tmp_path, app(sleep=5), vary=vary, **options)
 
 
 @pytest.mark.slow

@@ -170,10 +170,12 @@ PLAIN_TESTS = {
     "cluster.kubectl.patch('deployment/db', {'spec': {'strategy': {'$retainKeys': ['type'], "
     "'type': 'Recreate'}}})": (PASSES, ""),
     "cluster.claim(requests_succeed('db', within=90))\ncluster.kubectl.scale('db', 0)\n"
-    "cluster.run_for(30)": (WARNS, "false for 30 s, so its deadline is undecided"),
-    "cluster.kubectl.scale('db', 0)\nassert cluster.state.serving_pods('db')": (WARNS, "no time"),
+    "cluster.run_for(30)": (FAILS, "the test ends at 30 s, and the cluster then plays on"),
     "cluster.kubectl.scale('db', 0)\nassert cluster.state.get('Deployment', 'db')": (PASSES, ""),
     "cluster.run_for(9)\ncluster.claim(requests_succeed('db'))": (WARNS, "no step follows the"),
+    "cluster.kubectl.scale('db', 2)\ncluster.claim(requests_succeed('web'))": (PASSES, ""),
+    "cluster.claim(requests_succeed('db'))\ncluster.run_for(9)\nwith cluster.unchecked():\n"
+    "    cluster.kubectl.scale('db', 0)\n    cluster.run_for(1)": (PASSES, ""),
     "cluster.kubectl.set_image('db', 'db:v1')": (PASSES, ""),
     "assert not cluster.kubectl.set_image('db', 'db:v1')": (PASSES, ""),
     "cluster.run_until(lambda: False, within=1)": (WARNS, "run_until timed out"),

@@ -31,7 +31,7 @@ from wavetank.stateful.options.closing_servers import describe_closed_ports
 
 @frozen
 class LateFailure:
-    """An ``error`` in an ``execution`` that continues or repeats a test, and what it ``assumed``."""
+    """An ``error`` in an ``execution`` that continues or repeats a test, with its assumptions."""
 
     error: BaseException
     execution: Execution[Any]
