@@ -16,11 +16,13 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.identity_cache import memoize_last_call
 from wavetank.model.interface import Action
-from wavetank.stateful.claims.request_claims import RequestClaim
+from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
+from wavetank.stateful.claims.request_claims import RequestClaim, is_request_claim
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.execution.journal import Entry, Mark
 from wavetank.stateful.execution.run_status import RunMode
 from wavetank.stateful.execution.scripts import MachineScript
+from wavetank.stateful.options.assumed_times import assumed_times
 from wavetank.stateful.options.machine_setup import OtherCluster, setup_in
 
 if TYPE_CHECKING:
@@ -31,6 +33,16 @@ QUIET_SECONDS = 60
 
 MAX_CATCH_UP_SECONDS = 3600
 """The longest wait for pods that keep changing."""
+
+
+def times_of_second_run(execution: Execution[Any]) -> Assumptions:
+    """Return what a test's second run assumes; ``LUCKIEST`` if it needs none."""
+    space = execution.setup.assumptions
+    claims = execution.own_invariants
+    has_request_claim = any(is_request_claim(each.function) for each in claims.invariants)
+    if space is None or claims.has_failed or not has_request_claim:
+        return LUCKIEST
+    return assumed_times(space, execution.plane)
 
 
 def new_execution(original: Execution[Any], config: Any) -> Execution[Any]:

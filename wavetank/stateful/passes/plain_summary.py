@@ -12,6 +12,7 @@ from wavetank.manifests.inventory.assumed_storage import describe_assumed_storag
 from wavetank.manifests.inventory.placeholders import assumed_to_exist
 from wavetank.search.assumptions.assumptions import LUCKIEST
 from wavetank.stateful.claims.subjects import format_names
+from wavetank.stateful.execution.repeated_run import times_of_second_run
 from wavetank.stateful.options.accepted_findings import describe_accepted
 from wavetank.stateful.options.assumed_times import summarize_times
 from wavetank.stateful.options.placement_questions import (
@@ -27,7 +28,6 @@ from wavetank.stateful.passes.pass_summary import (
 )
 from wavetank.stateful.passes.statistics import totals_of_run
 from wavetank.stateful.passes.user_code_counts import acceptances_of
-from wavetank.stateful.phases.plain_ending import times_of_second_run
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine

@@ -14,13 +14,15 @@ from attrs import frozen
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.invariant import is_user_declared
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
-from wavetank.stateful.claims.request_claims import is_request_claim
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.execution.journal import Ending, Journal
-from wavetank.stateful.execution.repeated_run import new_execution, repeat_entries
+from wavetank.stateful.execution.repeated_run import (
+    new_execution,
+    repeat_entries,
+    times_of_second_run,
+)
 from wavetank.stateful.execution.scripts import is_test_failure
 from wavetank.stateful.options.assumed_times import (
-    assumed_times,
     describe_times,
     settling_seconds,
     with_times,
@@ -52,16 +54,6 @@ def decide_claims(execution: Execution[Any], *, explains: bool) -> LateFailure |
         return failure
     # A report explains the latest query of the claim, so the run that it shows must be the last.
     return _repeat_under(_fewest(assumptions, execution, ending), execution, ending) or failure
-
-
-def times_of_second_run(execution: Execution[Any]) -> Assumptions:
-    """Return what a test's second run assumes; ``LUCKIEST`` if it needs none."""
-    space = execution.setup.assumptions
-    claims = execution.own_invariants
-    has_request_claim = any(is_request_claim(each.function) for each in claims.invariants)
-    if space is None or claims.has_failed or not has_request_claim:
-        return LUCKIEST
-    return assumed_times(space, execution.plane)
 
 
 def _has_open_checks(execution: Execution[Any]) -> bool:
