@@ -43,6 +43,7 @@ class Expectations:
     - ``since``: when the expectations were last set, in seconds on the controller's clock.
     - ``forgotten``: the UID of the last pod whose expected deletion was dropped because another
       pod's was observed. Only the DaemonSet controller does that.
+    - ``is_exact``: it does not, because a saved trace has ``COUNTED_DELETIONS_FLAG`` off.
     """
 
     creations: int = 0
@@ -51,6 +52,7 @@ class Expectations:
         default=0, metadata={TYPE_METADATA_KEY: lambda each: Unread if each.fulfilled else Moment}
     )
     forgotten: str = ""
+    is_exact: bool = field(default=False, metadata={"digest": False})
 
     @property
     def fulfilled(self) -> bool:
@@ -90,15 +92,15 @@ def seconds_until_expiry(memory: ExpectationsByOwner, uid: str) -> int | None:
 
 
 def create_pods(
-    uid: Uid, pods: Sequence[Pod], now: int, *, gone: Sequence[Pod] = ()
+    uid: Uid, pods: Sequence[Pod], now: int, *, gone: Sequence[Pod] = (), is_exact: bool = False
 ) -> Program[Effect, Any, Response | None]:
     """Create pods in slow-start batches of 1, 2, 4, ..., stopping after a batch with a failure.
 
     This keeps an owner whose pods are all rejected from flooding the API server. Return the failed
     response, if any. ``gone`` lists pods that will be deleted next; their deletions are recorded as
-    expected now.
+    expected now. ``is_exact`` is the field of :class:`Expectations`.
     """
-    yield from _set_expectations(uid, len(pods), gone, now)
+    yield from _set_expectations(uid, len(pods), gone, now, is_exact=is_exact)
     failed = None
     for sent, pod in enumerate(pods, 1):
         made: Response = yield Create(pod)
@@ -143,12 +145,14 @@ def delete_pods(
 
 
 def _set_expectations(
-    uid: str, creations: int, gone: Sequence[Pod], now: int
+    uid: str, creations: int, gone: Sequence[Pod], now: int, *, is_exact: bool = False
 ) -> Program[Effect, Any, None]:
     """Expect ``creations`` new pods for the owner, and the deletion of ``gone``."""
     memory: ExpectationsByOwner = yield Recall()
-    before, uids = memory.get(uid, Expectations()), tuple(pod.metadata.uid for pod in gone)
-    yield Remember(memory.set(uid, evolve(before, creations=creations, deletions=uids, since=now)))
+    before = memory.get(uid, Expectations())
+    uids = tuple(pod.metadata.uid for pod in gone)
+    expected = evolve(before, creations=creations, deletions=uids, since=now, is_exact=is_exact)
+    yield Remember(memory.set(uid, expected))
 
 
 def _lower_expectations(
