@@ -174,7 +174,7 @@ PLAIN_TESTS = {
     "cluster.kubectl.scale('db', 0)\nassert cluster.state.get('Deployment', 'db')": (PASSES, ""),
     "cluster.run_for(9)\ncluster.claim(requests_succeed('db'))": (WARNS, "no step follows the"),
     "cluster.kubectl.scale('db', 2)\ncluster.claim(requests_succeed('web'))": (PASSES, ""),
-    "cluster.claim(requests_succeed('db'))\ncluster.kubectl.scale('db', 2)\ncluster.run_for(9)\n"
+    "cluster.claim(requests_succeed('db'))\ncluster.kubectl.cordon('n1')\ncluster.run_for(9)\n"
     "with cluster.unchecked():\n"
     "    cluster.kubectl.scale('db', 0)\n    cluster.run_for(1)": (PASSES, ""),
     "cluster.kubectl.set_image('db', 'db:v1')": (PASSES, ""),
