@@ -26,8 +26,6 @@ from wavetank.stateful import (
     writes_succeed,
 )
 
-pytestmark = pytest.mark.filterwarnings("ignore:.*endpoint changes take no time")
-
 
 @pytest.fixture
 def start(tank_simulation, shared_starts, tmp_path, monkeypatch):
