@@ -112,8 +112,9 @@ def _find_increment_mismatches(
     for kind, objects in new_cache.objects.items():
         earlier = old_cache.objects.get(kind, NO_CACHED_OBJECTS)
         if objects is not earlier:
-            for name, old, _ in objects.changes_from(earlier):
-                if (kind, name) not in expected:
+            for name, old, new in objects.changes_from(earlier):
+                # A relist at the same revision makes equal entries anew.
+                if (kind, name) not in expected and old != new:
                     yield store_key(kind, name), 0 if old is None else old.resource_version
 
 

@@ -35,7 +35,7 @@ def test_a_rare_rule_and_a_rare_assertion_pass_with_one_run(seed):
             if self.number == 13:
                 assert self.state
 
-    assert "1 random run" in run_test(Rare, number=seed, stateful_step_count=6)
+    assert "Rare (raft): 1 run," in run_test(Rare, number=seed, stateful_step_count=6)
 
 
 def test_the_only_assertion_must_be_reached_unless_it_is_inherited():

@@ -8,6 +8,7 @@ from hypothesis.stateful import invariant
 from tests.stateful.apps import deployment
 from tests.support.apart import run_pytest_in_fork
 from wavetank import FullConfig, Isolate, RaftConfig, TransferLeadership
+from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.users import Cordon
 from wavetank.model.raft.group.rules import Crash, Restart
 from wavetank.search.assumptions.assumptions import Assumptions
@@ -109,6 +110,9 @@ CONFIGS = """
 from wavetank import EtcdConfig, FullConfig, KubeConfig, RaftConfig
 from wavetank.model.etcd.config import OperatorConfig
 from wavetank.stateful import EtcdMachine, FullMachine
+from wavetank.stateful.phases import hypothesis_runs
+
+hypothesis_runs.SHORT_BATCHES = hypothesis_runs.LONG_BATCHES = (1,)  # these tests need no more
 
 class Base(EtcdMachine):
     default_examples = default_rules = 1
@@ -198,9 +202,23 @@ def test_an_invariant_that_no_model_of_its_module_has_is_undecided(
 ):
     (tmp_path / "helpers.py").write_text(HELPERS)
     source = INVARIANTS.replace("MACHINE", machine)
+    if machine == "RaftMachine":
+        source = source.replace("    max_disturbances = 0\n    start_converged = True\n", "")
     output = run_module(tmp_path, source + more)
     assert "Mine is undecided" in output
     assert set(re.findall(r"(\w+) is never checked: this model has no", output)) == unchecked
+
+
+@pytest.mark.slow
+def test_a_relist_at_the_same_revision_is_no_false_alarm(tank_simulation):
+    """The runs with a fixed seed reach this: the first election comes after a minute."""
+    cluster = tank_simulation(
+        machine=FullMachine, config=FullConfig(), start_converged=False, check_model=True
+    )
+    assert cluster.take(PassTime(60))
+    assert any(each.is_initializing for each in cluster.state.plane.servers.values())
+    cluster.run_for(5)
+    assert not any(each.is_initializing for each in cluster.state.plane.servers.values())
 
 
 class WholeStack(FullMachine):

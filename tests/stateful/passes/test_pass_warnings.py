@@ -291,6 +291,8 @@ def test_a_plain_test_never_passes_a_mistake_in_silence(tmp_path):
 
 
 MODULE_CLAIMS = """
+from hypothesis import settings
+
 SHARED = [requests_succeed("web")]
 forgotten = requests_succeed("db")
 
@@ -305,6 +307,7 @@ class Shop(StopBase):
     check_model = False
 
 TestShop = Shop.TestCase
+TestShop.settings = settings(TestShop.settings, database=None)  # a stored failure has no summary
 """
 
 
