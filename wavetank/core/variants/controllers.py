@@ -32,11 +32,11 @@ from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.pod import Container, ContainerPort, Pod, ResourceRequirements
 from wavetank.model.api.service import Service, ServicePort, ServiceSpec
-from wavetank.model.api.workloads import DeploymentStrategy
+from wavetank.model.api.workloads import ROLLBACK_TO_ANNOTATION, DeploymentStrategy
 from wavetank.model.cluster.config import KubeConfig, batch_job, web_deployment
 from wavetank.model.controllers.autoscaling.metrics import USAGE_ANNOTATION_PREFIX
 from wavetank.model.controllers.deployment_scaling import ResolvedStrategy
-from wavetank.model.controllers.new_replica_set import ROLLBACK_TO_ANNOTATION, new_replica_set
+from wavetank.model.controllers.new_replica_set import new_replica_set
 from wavetank.model.frozen_map import FrozenMap
 
 FAULTS = {

@@ -35,7 +35,7 @@ from wavetank.model.apiserver.admission.validating_policy import (
 )
 from wavetank.model.apiserver.admission.webhook_requests import should_call_webhook
 from wavetank.model.apiserver.custom_resources import validate_custom_resource
-from wavetank.model.apiserver.effects import ListFromCache, Subroutine
+from wavetank.model.apiserver.effects import GetFromCache, ListFromCache, Subroutine
 from wavetank.model.apiserver.handler_options import HandlerOptions
 from wavetank.model.apiserver.watch_cache import CachedObject
 from wavetank.model.cluster.cluster import ControlPlane
@@ -140,5 +140,6 @@ def _run(subroutine: Subroutine, plane: ControlPlane) -> Any:
             objects = plane.stored_objects(read.kind)
             answer = tuple(e for e in objects if read.namespace in ("", e.metadata.namespace))
         else:
+            assert isinstance(read, GetFromCache)
             obj = plane.stored_object(read.kind, read.key)
             answer = obj and CachedObject(obj, plane.store.revision)

@@ -31,7 +31,7 @@ def doubtful_expressions(history: RunHistory) -> Iterator[str]:
     kinds = (_DEFINITION, *_CEL_VARIABLES_BY_KIND)
     # A real API server has accepted the objects of a dump.
     initial = (each for each in history.initial if each.kind in kinds and not each.metadata.uid)
-    writes = [(None, each) for each in initial]
+    writes: list[tuple[Any, Any]] = [(None, each) for each in initial]
     for kind in _CEL_VARIABLES_BY_KIND:
         writes += history.writes(kind)
     for old, new in writes:

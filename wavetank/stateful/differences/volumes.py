@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.model.api.meta import key_of
-from wavetank.model.api.storage import PersistentVolume, StorageClass
+from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim, StorageClass
 from wavetank.model.api.volume_binding import (
     access_modes_of,
     claim_ref_of,
@@ -54,7 +54,7 @@ def _provisioned_local_volumes(
     config = history.end.config
     given = (*config.objects, *(config.running or ()), *config.edits)
     own = {key_of(each) for each in given if each.kind == PersistentVolume.kind}
-    claims = (each for each in given if each.kind == "PersistentVolumeClaim")
+    claims = (each for each in given if isinstance(each, PersistentVolumeClaim))
     bound = {key_of(each) for each in claims if each.status.phase == "Bound"}
     for volume in history.versions(PersistentVolume.kind):
         claim, uid = claim_ref_of(volume)

@@ -148,7 +148,7 @@ def describe_vacuous(total: QueryMatches, exempt: Collection[str]) -> list[str]:
     A line counts only if it matched under none of its filters, since a loop may try several.
     """
     matched = {key[:2] for key, each in total.items() if each is None}
-    unmatched = {
+    unmatched: QueryMatches = {
         key: each
         for key, each in total.items()
         if each and key[:2] not in matched and each.callers.isdisjoint(exempt)

@@ -91,7 +91,8 @@ def _meanings_of(value: ast.expr, tree: SourceTree) -> Iterator[Emptiness]:
             for use in _reads_of(name, parent.value, tree):
                 yield from _meanings_of(use, tree)
         case ast.NamedExpr(ast.Name(name)):
-            for use in (parent, *_reads_of(name, parent.value, tree)):
+            yield from _meanings_of(parent, tree)
+            for use in _reads_of(name, parent.value, tree):
                 yield from _meanings_of(use, tree)
 
 

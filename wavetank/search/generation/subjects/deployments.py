@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from wavetank.model.api.workloads import ROLLBACK_TO_ANNOTATION
 from wavetank.model.cluster.edits import ObjectDeletion
 from wavetank.model.controllers.deployment_conditions import NO_PROGRESS_DEADLINE
 from wavetank.model.controllers.new_replica_set import (
@@ -9,7 +10,6 @@ from wavetank.model.controllers.new_replica_set import (
     MAX_REPLICAS_ANNOTATION,
     POD_TEMPLATE_HASH_LABEL,
     REVISION_ANNOTATION,
-    ROLLBACK_TO_ANNOTATION,
 )
 from wavetank.search.generation.choices import Choices
 from wavetank.search.generation.draft import LABELS, ClusterDraft, Manifest, maybe_held

@@ -11,6 +11,7 @@ from typing import Any
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.model.api.meta import condition, key_of, objects_controlled_by, with_annotation
 from wavetank.model.api.object_codec import encode_object
+from wavetank.model.api.workloads import ROLLBACK_TO_ANNOTATION
 from wavetank.model.apiserver.errors import not_found
 from wavetank.model.apiserver.requests import Response
 from wavetank.model.cluster.balancer import is_ready
@@ -18,7 +19,6 @@ from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.edits import ObjectPatch
 from wavetank.model.controllers.autoscaling.metrics import LOAD_ANNOTATION_PREFIX
 from wavetank.model.controllers.new_replica_set import (
-    ROLLBACK_TO_ANNOTATION,
     apply_rollback_annotation,
     revision_of,
 )
