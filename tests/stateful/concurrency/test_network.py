@@ -66,6 +66,7 @@ def test_a_background_function_goes_on_while_a_request_hangs():
     assert replays(trace, go, Kube, lost_replies=True)
 
 
+@pytest.mark.filterwarnings("ignore:.*tries only one schedule")
 def test_others_go_on_while_requests_wait_for_a_control_plane(tank_simulation):
     ticks = []
     errors = []
@@ -110,7 +111,7 @@ class Recorder(Kube):
 
     @invariant()
     def nothing_is_unrecorded(self):
-        assert self.is_recorded or not self.state.get("ConfigMap", "a")
+        assert not self.state.get("ConfigMap", "a") or self.is_recorded
 
 
 def test_an_invariant_that_reads_the_model_waits_for_a_call_that_times_out():
