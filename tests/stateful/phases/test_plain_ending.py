@@ -74,6 +74,18 @@ def test_a_server_closes_at_sigterm_unless_declared_to_accept(factory, start, ac
     assert ("does not listen" in failure_at_end(factory)) is (accepts is None)
 
 
+@pytest.mark.parametrize("repair", ["heal", "converge"])
+def test_a_repaired_node_routes_requests_again(factory, start, repair):
+    cluster = start(app())
+    cluster.claim(requests_succeed("web", within=100))
+    for node in cluster.state.nodes:
+        cluster.inject("crash_node", node)
+        cluster.run_for(5)
+        getattr(cluster, repair)()
+        cluster.run_for(120)
+    assert not failure_at_end(factory)
+
+
 def test_without_a_lag_a_pod_needs_no_hook(factory, start):
     cluster = start(app(sleep=0), durations={"endpoints": 0})
     cluster.claim(requests_succeed("web"))

@@ -6,7 +6,7 @@ None of the test's code runs again, so its assertions, fixtures and side effects
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Hashable, Sequence
+from collections.abc import Hashable, Mapping, Sequence
 from contextlib import ExitStack
 from typing import TYPE_CHECKING, Any
 
@@ -14,6 +14,7 @@ from wavetank.core.traces.disturbances import is_disturbance
 from wavetank.model.api.meta import controller_of, is_deleting
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.process_actions import Restart
 from wavetank.model.identity_cache import memoize_last_call
 from wavetank.model.interface import Action
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
@@ -83,7 +84,7 @@ def repeat_entries(
         elif isinstance(entry.event, RequestClaim):
             _repeat_claim(execution, entry.event)
         elif isinstance(entry.event, Action):
-            _repeat_action(execution, entry.event)
+            _repeat_action(execution, entry.event, entry.plane)
 
 
 def _repeat_claim(execution: Execution[Any], claim: RequestClaim) -> None:
@@ -92,13 +93,27 @@ def _repeat_claim(execution: Execution[Any], claim: RequestClaim) -> None:
     execution.add_claim(claim if has_lag else claim.ignoring_instants())
 
 
-def _repeat_action(execution: Execution[Any], action: Action) -> None:
+def _repeat_action(execution: Execution[Any], action: Action, original: ControlPlane) -> None:
     """Take a disturbance or a repair. The schedule takes any other step when it is due."""
     schedule = execution.time.schedule
     if action in schedule.outages.held:
-        execution.time.take_fair_steps(schedule.heal([action]))
+        repairs = _with_added_processes(action, schedule.outages.held, original)
+        execution.time.take_fair_steps(schedule.heal(repairs))
     elif is_disturbance(execution.run.model, action):
         execution.advance_if_enabled(action, as_is=True)
+
+
+def _with_added_processes(
+    repair: Action, held: Mapping[Action, Action], original: ControlPlane
+) -> list[Action]:
+    """Return a repair, and with a fault's last one the restarts that the test could not take.
+
+    Only a cluster with an endpoint lag has kube-proxy processes, so the ``original`` may lack them.
+    """
+    others = [each for each, fault in held.items() if fault == held[repair] and each != repair]
+    if all(isinstance(each, Restart) and each.process not in original.processes for each in others):
+        return [repair, *others]
+    return [repair]
 
 
 def _repeat_wait(execution: Execution[Any], entry: Entry, seconds: int, settling: int) -> None:
