@@ -15,6 +15,7 @@ from wavetank.core.errors import BadInput
 from wavetank.core.traces.objects_read import FAILED_WAIT, report_failed_call
 from wavetank.stateful.execution.concurrency.scheduler import BackgroundTask, ClientOptions
 from wavetank.stateful.execution.execution import Execution
+from wavetank.stateful.execution.ignored_results import reject_ignored_last_wait
 from wavetank.stateful.execution.recovery import converge
 from wavetank.stateful.pass_warnings import (
     holds,
@@ -104,6 +105,7 @@ def wait_for_convergence(execution: Execution[Any], max_rounds: int) -> bool:
     is_converged = converge(execution, max_rounds)
     if not is_converged:
         report_failed_call(FAILED_WAIT, execution.run.state, "converge")
+        reject_ignored_last_wait(execution)
     note_call(execution.gaps, "" if is_converged else "converge timed out; assert its result")
     execution.note_read()
     return is_converged
@@ -159,6 +161,7 @@ def _note_failed_wait(execution: Execution[Any], within: float) -> None:
     execution.calls.note_failed_wait("run_until")
     report_failed_call(FAILED_WAIT, execution.run.state, "run_until", within)
     note_call(execution.gaps, "run_until timed out; assert its result")
+    reject_ignored_last_wait(execution)
 
 
 def validate_seconds(method: str, seconds: float) -> float:

@@ -156,6 +156,11 @@ DISTURBANCES = {
 
 BUDGETED = "cluster.kubectl.apply('budget.yaml')\n"
 WEB_NODE = "cluster.state.pods_of('web')[0].spec.node_name"
+ENDS_WITH_WAIT = r"ends with a wait that failed \(test_it.py:\d+\)"
+LOSES_DB = (
+    "cluster.claim(requests_succeed('db'))\n"
+    "try:\n    cluster.kubectl.scale('db', 0)\n    cluster.run_for(9)\n"
+)
 PLAIN_TESTS = {
     "claim = requests_succeed('db')": (FAILS, "never checked"),
     "claims = [requests_succeed('db')]": (FAILS, "never checked"),
@@ -179,7 +184,18 @@ PLAIN_TESTS = {
     "    cluster.kubectl.scale('db', 0)\n    cluster.run_for(1)": (PASSES, ""),
     "cluster.kubectl.set_image('db', 'db:v1')": (PASSES, ""),
     "assert not cluster.kubectl.set_image('db', 'db:v1')": (PASSES, ""),
-    "cluster.run_until(lambda: False, within=1)": (WARNS, "run_until timed out"),
+    "cluster.run_until(lambda: False, within=1)": (FAILS, ENDS_WITH_WAIT),
+    "def wait():\n    cluster.run_until(lambda: False, within=1)\nwait()": (FAILS, ENDS_WITH_WAIT),
+    "cluster.kubectl.set_image('db', 'db:v1-bad')\n"
+    "cluster.kubectl.rollout_status('db', timeout=9)": (FAILS, ENDS_WITH_WAIT),
+    f"{BUDGETED}cluster.kubectl.delete_node({WEB_NODE})": (FAILS, ENDS_WITH_WAIT),
+    "seen = []\ncluster.run_until(seen.append, within=1)\nassert seen": (WARNS, "timed out"),
+    "cluster.claim(requests_succeed('db'))\ncluster.run_until(lambda: False, within=1)": (
+        WARNS,
+        "run_until timed out",
+    ),
+    f"{LOSES_DB}except Exception:\n    pass": (FAILS, r"test_it.py:\d+ has caught a violated"),
+    f"{LOSES_DB}except AssertionError:\n    pass": (PASSES, ""),
     "cluster.inject('lose_answer')": (WARNS, "lose_answer was not possible"),
     "state = cluster.state\ncluster.kubectl.scale('db', 0)\ncluster.run_for(9)\n"
     "assert state.pods_of('db')": (

@@ -24,6 +24,7 @@ from wavetank.model.cluster.host_status import HostStatus, host_status
 from wavetank.model.cluster.hosts import all_hosts, has_hosts, is_removed, topology_of
 from wavetank.stateful.clients.network import CONNECT_SECONDS, Request
 from wavetank.stateful.clients.node_operations import checked_count
+from wavetank.stateful.execution.ignored_results import reject_ignored_last_wait
 from wavetank.stateful.execution.operations import take_extra_operation
 from wavetank.stateful.pass_warnings import note_call
 from wavetank.stateful.runtime.rule_calls import ClientCall, rule_calls, sends_no_request
@@ -198,6 +199,7 @@ class Hosts:
         error = ""
         if not self._execution.time.run_until(is_done, deadline):
             error = f"after {within} s, {host_status(self._plane, host).why_not_ready}"
+            reject_ignored_last_wait(self._execution)
         return self._noted(HostAnswer(host, error), f"a user waits until host {host} {goal}")
 
     def _noted(self, answer: HostAnswer, what: str) -> HostAnswer:

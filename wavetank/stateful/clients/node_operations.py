@@ -27,6 +27,7 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.scheduler.spread import HOSTNAME_LABEL
 from wavetank.stateful.claims.operation_claims import describe_blockers, pods_to_drain
 from wavetank.stateful.execution.execution import Execution
+from wavetank.stateful.execution.ignored_results import reject_ignored_last_wait
 
 MAX_STALL_SECONDS = 1800
 """Seconds without progress after which an operation that has no timeout counts as blocked.
@@ -148,6 +149,7 @@ def wait_for_operations(
     result = _describe_outcome(control_plane_of(execution.run.state), started, remaining())
     if not result:
         execution.calls.note_failed_wait(call)
+        reject_ignored_last_wait(execution)
     return result
 
 

@@ -22,6 +22,7 @@ from wavetank.model.cluster.worker_status import WorkerStatus, worker_status
 from wavetank.model.controllers.topology_hints import CONTROL_PLANE_LABELS
 from wavetank.stateful.clients.network import CONNECT_SECONDS, Request
 from wavetank.stateful.clients.node_operations import checked_count
+from wavetank.stateful.execution.ignored_results import reject_ignored_last_wait
 from wavetank.stateful.execution.operations import take_extra_operation
 from wavetank.stateful.pass_warnings import note_call
 from wavetank.stateful.runtime.rule_calls import ClientCall, rule_calls, sends_no_request
@@ -157,6 +158,7 @@ class Workers:
             execution.time.take_fair_steps(execution.time.schedule.work())
         else:
             error = f"after {within} s, {worker_status(self._plane, node).why_not_ready}"
+            reject_ignored_last_wait(execution)
         return self._noted(WorkerAnswer(node, error), f"a user waits until node {node} {goal}")
 
     def _noted(self, answer: WorkerAnswer, what: str) -> WorkerAnswer:
