@@ -4,7 +4,7 @@ import pytest
 
 from tests.stateful.traffic_apps import app, manifest, write
 from tests.support.apart import run_pytest_in_fork
-from wavetank import Behaviour, SimulationFactory
+from wavetank import Behaviour, SimulationFactory, key_of
 from wavetank.cli import main
 from wavetank.stateful import operations_finish, requests_succeed
 
@@ -83,6 +83,18 @@ def test_a_repaired_node_routes_requests_again(factory, start, repair):
         cluster.run_for(5)
         getattr(cluster, repair)()
         cluster.run_for(120)
+    assert not failure_at_end(factory)
+
+
+@pytest.mark.parametrize("repair", ["heal", "converge"])
+def test_a_repaired_probe_passes_again(factory, start, repair):
+    cluster = start(app())
+    cluster.claim(requests_succeed("web", allow_partial=True))
+    for pod in cluster.state.pods_of("web"):
+        assert cluster.inject("lose_readiness", key_of(pod))
+        cluster.run_for(30)
+        getattr(cluster, repair)()
+        cluster.run_for(30)
     assert not failure_at_end(factory)
 
 

@@ -125,6 +125,8 @@ def heal_faults(execution: Execution[Any], fault: str | None, target: tuple[Any,
         for repair, cause in execution.time.held_repairs()
         if limit in (None, getattr(model.rule_of(cause), "fault", None)) and _hits(cause, target)
     ]
+    if execution.journal is not None:
+        execution.journal.note_healed(repairs)
     execution.time.take_fair_steps(schedule.heal(repairs))
     gap = f"heal had no effect: no such {fault} was in place" if fault and not repairs else ""
     note_call(execution.gaps, gap)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from enum import Enum, auto
 from typing import TYPE_CHECKING, Any
 
@@ -94,7 +95,8 @@ class Journal:
             self._note_deletion(deleted)
         elif is_own and not isinstance(action, Uncordon):
             self._forget_deletions()
-        if is_own or not (isinstance(action, PassTime) or is_fair_work(model, action)):
+        is_routine = isinstance(action, PassTime) or is_fair_work(model, action)
+        if is_own or not is_routine or action in self._execution.time.schedule.outages.held:
             self._add(action)  # it may be a repair
         if not is_own:
             self._has_waited = True
@@ -102,6 +104,12 @@ class Journal:
             self.ends_with_clean_up = False
         self._has_read = False
         self._has_left_pause = False
+
+    def note_healed(self, repairs: Iterable[Action]) -> None:
+        """Record those repairs that will look like routine work, such as a probe that passes."""
+        for each in repairs:
+            if is_fair_work(self._execution.run.model, each):
+                self._add(each)
 
     def note_claims(self) -> None:
         """Record the claims about requests that are checked from now on."""
