@@ -85,6 +85,9 @@ SCHEDULE_EVENTS = (Interruption.SWITCH, *ABSENCE_EVENTS, Interruption.TURN)
 
 LOSS_EVENTS = (Interruption.LOST_REPLY, Interruption.LOST_REQUEST, Interruption.BROKEN_WATCH)
 
+QUICK_FAILURE_SECONDS = 1
+"""The time in which a request fails if its connection breaks."""
+
 MAX_LATE_SECONDS = 30
 """The longest time after its timeout at which a write takes effect."""
 

@@ -17,16 +17,19 @@ from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 from attrs import frozen
 
-from wavetank.core.traces.places import MAX_LATE_SECONDS, Interruption, Place, When
+from wavetank.core.traces.places import (
+    MAX_LATE_SECONDS,
+    QUICK_FAILURE_SECONDS,
+    Interruption,
+    Place,
+    When,
+)
 
 if TYPE_CHECKING:
     from wavetank.stateful.execution.concurrency.client_log import Absence
     from wavetank.stateful.execution.execution import Execution
 
 T = TypeVar("T")
-
-QUICK_FAILURE_SECONDS = 1
-"""The time in which a request fails if its connection breaks."""
 
 SLOW_FAILURE_SECONDS = 34
 """The time after which kube-apiserver gives up a write (``requestTimeoutUpperBound`` in
@@ -60,6 +63,11 @@ class Request(Generic[T]):
     send_late: Callable[[], object] | None = None
     is_awaited: bool = True
     connect_timeout: float = inf
+
+    def exchange(self, execution: Execution[Any]) -> T:
+        """Send it with :func:`exchange`, which the layers below ``clients/`` cannot import."""
+        __tracebackhide__ = True
+        return exchange(execution, self)
 
     def failure_seconds(self) -> list[float]:
         """Return each time that a failure can take, shortest first."""

@@ -6,6 +6,8 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import AbstractContextManager, contextmanager
 from enum import Enum, auto
 
+from wavetank.stateful.claims.own_invariants import ModelRead
+
 
 class CheckStatus(Enum):
     """Whether the user's invariants have seen the present state."""
@@ -20,10 +22,6 @@ class CheckStatus(Enum):
 
     PAUSED = auto()
     """Actions are not checked: in ``unchecked()``, in an invariant, and during the cleanup."""
-
-
-class ModelRead(BaseException):
-    """Ends an invariant that reads the model while a client has yet to see a call's result."""
 
 
 class CheckTiming:

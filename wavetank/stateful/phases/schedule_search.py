@@ -27,12 +27,17 @@ from attrs import define, evolve, frozen
 from wavetank.core.algorithms.round_robin import interleave
 from wavetank.core.runs.step_failures import small_steps_checked
 from wavetank.core.settings.model_checks import check_model_given
-from wavetank.core.traces.places import ABSENCE_EVENTS, Injection, Interruption, When
+from wavetank.core.traces.places import (
+    ABSENCE_EVENTS,
+    QUICK_FAILURE_SECONDS,
+    Injection,
+    Interruption,
+    When,
+)
 from wavetank.engine.inside_summary import Progress
 from wavetank.engine.progress import show_progress
 from wavetank.model.grouping import group_by
 from wavetank.search.timelines.target import user_invariant_checker
-from wavetank.stateful.clients.network import QUICK_FAILURE_SECONDS
 from wavetank.stateful.execution.concurrency.client_log import Choice, ClientLog
 from wavetank.stateful.execution.rule_places import event_name
 from wavetank.stateful.execution.script_replay import rerun_script

@@ -15,13 +15,15 @@ from collections.abc import Callable, Mapping
 from functools import partial, wraps
 from inspect import isfunction, signature
 from itertools import takewhile
-from typing import Any, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, Any, TypeAlias, TypeVar
 
 from attrs import frozen
 
-from wavetank.stateful.clients.network import Request, exchange
 from wavetank.stateful.user_code.call_sites import CallName
 from wavetank.stateful.user_code.snapshots import copy_containers
+
+if TYPE_CHECKING:
+    from wavetank.stateful.clients.network import Request
 
 F = TypeVar("F", bound=Callable[..., Any])
 C = TypeVar("C", bound=type)
@@ -52,7 +54,7 @@ class ClientCall:
         return partial(self.method, client, *args, **copy_containers(self.kwargs))
 
 
-AsRequest: TypeAlias = Callable[[ClientCall], Request[Any]]
+AsRequest: TypeAlias = Callable[[ClientCall], "Request[Any]"]
 """Says how a call of a client can time out."""
 
 ResultView: TypeAlias = Callable[[Any, Any], Any]
@@ -92,7 +94,7 @@ def rule_call(
                 result = method(self, *args, **kwargs)
                 rule_run.note_result(result)
             else:
-                result = exchange(execution, as_request(ClientCall(method, self, args, kwargs)))
+                result = as_request(ClientCall(method, self, args, kwargs)).exchange(execution)
             return view(self, result)
 
     return call  # type: ignore[return-value]
