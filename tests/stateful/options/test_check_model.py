@@ -2,6 +2,7 @@
 
 import subprocess
 import sys
+from functools import partial
 
 import pytest
 from attrs import evolve
@@ -84,6 +85,7 @@ def checks_built_ins(machine):
 
 @pytest.mark.slow
 def test_pass_says_that_the_model_was_not_checked(shop):
+    shop = partial(shop, user_operations=["cordon"])
     summary = run_test(shop(check_model=False))
     assert summary.splitlines()[0].endswith(" steps, 1 invariant checked")
     assert "were not checked; set check_model = True" in summary

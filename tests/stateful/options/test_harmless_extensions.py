@@ -169,5 +169,6 @@ def test_pairs_keep_them_without_manifests_or_on_request(app, break_model):
 )
 def test_default_summary_says_where_they_were_off(app, options, line):
     body = EXTENSIONS["invariant"]("kube")
-    machine = extended(app(deployment(replicas=1)), body, vary=(), **options)
+    one_cordon = {"user_operations": ["cordon"], "max_disturbances": 1, "vary": ()}
+    machine = extended(app(deployment(replicas=1)), body, **one_cordon, **options)
     assert line in run_test(machine, is_verbose=False, is_brief=True)

@@ -15,7 +15,7 @@ BRIEF = settings(max_examples=1, stateful_step_count=1, database=None, deadline=
 class Small(KubeMachine):
     start_converged = True
     faults = {}
-    user_operations = []
+    user_operations = ["cordon"]
     user_invariants = []
     max_disturbances = 1
     default_examples = default_rules = 1
@@ -115,7 +115,7 @@ def test_helpers_pass_and_the_summary_lists_what_is_doubtful(tmp_path):
     (tmp_path / "test_it.py").write_text(HEADER + HELPERS)
     (tmp_path / "tool.py").write_text("from test_it import Shop\nprint(Shop.manifest)")
     result = run_pytest_in_fork(tmp_path, "-q")
-    result.assert_outcomes(passed=1, warnings=6)
+    result.assert_outcomes(passed=1, warnings=2)
     result.stdout.fnmatch_lines(
         [
             "  never matched an object: objects(Pod, labels={'app': 'wbe'}) at test_it.py:*",

@@ -20,7 +20,7 @@ from wavetank.stateful.options.placement_questions import Z3Check, describe_ques
 from wavetank.stateful.passes.plain_summary import describe_plain_run
 from wavetank.stateful.passes.statistics import count_user_code
 
-pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:Fit. nothing")]
+pytestmark = pytest.mark.slow
 
 BOUND = "bound_pods_satisfy_scheduling_constraints"
 PENDING = "pod_stays_pending_only_if_infeasible"
@@ -56,6 +56,7 @@ def machine(app):
         cpu = "3" if asker == PENDING else "1"  # a node has two
         web = with_resources(deployment(replicas=1), f'requests: {{cpu: "{cpu}"}}')
         body = {"max_disturbances": 0, "start_converged": asker != PENDING}
+        body["faults"] = {"crash_process": 1} if asker == "place" else {}
         body |= {"fits": invariant()(fits)} if asker == "place" else {"only_invariants": [asker]}
         return type("Fit", (app(web, node("n1"), node("n2"), machine=base),), body | options)
 

@@ -105,7 +105,8 @@ def test_machine_with_custom_setup_is_checked_in_scenarios(corpus):
     run_state_machine_as_test(seed(1)(Counts), settings=BRIEF)
     (totals,) = pop_totals()
     assert totals.counts.scenarios
-    assert len(checked) == totals.counts.runs + totals.counts.scenarios
+    with_fixed_seed = totals.repeatable.counts.runs
+    assert len(checked) == totals.counts.runs + totals.counts.scenarios + with_fixed_seed
     assert len(begun) == len(ended)
 
 

@@ -145,7 +145,8 @@ def test_a_limit_or_fault_of_a_configuration_that_allows_nothing_is_undecided(tm
     output = run_module(tmp_path, CONFIGS)
     unused = "has no effect, because the {} model has no action that it allows"
     assert "3 failed, 2 passed" in output
-    assert sorted(re.findall(r"(?m)^  config: (.*?)(?:; remove it)?$", output)) == [
+    reports, _, _ = output.partition("short test summary")  # in CI, that repeats them
+    assert sorted(re.findall(r"(?m)^  config: (.*?)(?:; remove it)?$", reports)) == [
         "crash_node could never happen; the etcd model has no such action",
         "flip_bit could never happen; bit flips are not modelled in a replicated etcd",
         f"raft.forgets=1 {unused.format('etcd')} (forget_leader)",

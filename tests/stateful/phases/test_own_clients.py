@@ -144,8 +144,9 @@ def test_one_run_of_one_rule_calls_it_once():
             calls.append(self.etcd_client().put("a", "1"))
 
     run_machine_test(Counting, settings(SHORT, max_examples=1, stateful_step_count=1))
-    pop_totals()
-    assert len(calls) == 1
+    (totals,) = pop_totals()
+    assert totals.counts.runs == 1
+    assert len(calls) == 1 + totals.repeatable.counts.runs  # these have a fixed seed
 
 
 def write_with_a_helper(machine):
