@@ -31,7 +31,6 @@ def chain_machine(base=RaftMachine):
     @seed(1)
     class Chain(base):
         hunt_steps = 0
-        max_disturbances = 0
         only_invariants = []
         calls = ""
 
@@ -49,6 +48,8 @@ def chain_machine(base=RaftMachine):
         def b(self):
             self.note("b")
 
+    if hasattr(base, "max_disturbances"):
+        Chain.max_disturbances = 0
     return Chain
 
 
