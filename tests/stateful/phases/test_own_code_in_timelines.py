@@ -42,7 +42,9 @@ LEDGERS = st.builds(Ledger)
 @pytest.mark.slow
 def test_a_factory_makes_the_instance_of_each_timeline(app):
     class Shop(app(deployment(replicas=1))):
+        user_operations = ["cordon"]
         max_disturbances = 1
+        vary = ()
 
         def __init__(self, ledger):
             super().__init__()
