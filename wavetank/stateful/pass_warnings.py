@@ -26,6 +26,9 @@ PLAIN_TEST_ATTRIBUTE = "_wavetank_plain_test"
 Gaps: TypeAlias = dict[str, str]
 """For each thing that a test has declared or called, why it has had no effect, or "" if it has."""
 
+NO_ACCEPTED_REQUEST = "no accepted request"
+"""The key of the gap of a test that reads an address. It makes the test undecided."""
+
 
 class NamedCause(str):
     """The cause of a warning, with a ``name`` by which a warning filter can select it."""

@@ -18,7 +18,7 @@ from wavetank.search.reduction.reads import WatchedState
 
 class Use(Flag):
     """Code singles out a host, depends on the holder of the Leases or on pods, boots a host,
-    or asks for a client of etcd.
+    asks for a client of etcd, or reads an address for client libraries.
     """
 
     HOSTS = auto()
@@ -26,6 +26,7 @@ class Use(Flag):
     PODS = auto()
     BOOTS = auto()
     ETCD_CLIENT = auto()
+    ADDRESS = auto()
 
 
 NO_USE = Use(0)

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import sys
 from importlib.util import find_spec
 
 from wavetank.core.errors import BadInput
+
+_PACKAGES_OF_EXTRAS = {"libraries": ("h11", "time_machine")}
 
 
 def require_package(feature: str, package: str, *also_needed: str) -> None:
@@ -14,3 +17,13 @@ def require_package(feature: str, package: str, *also_needed: str) -> None:
             f"{feature} needs {package}, which is not installed: "
             f"pip install {' '.join((package, *also_needed))}"
         ) from ModuleNotFoundError(package, name=package)
+
+
+def require_extra(feature: str, extra: str) -> None:
+    """Raise ``BadInput`` unless the packages of one of wavetank's extras are installed."""
+    for package in _PACKAGES_OF_EXTRAS[extra]:
+        if package not in sys.modules and find_spec(package) is None:
+            raise BadInput(
+                f"{feature} needs {package}, which is not installed: "
+                f"pip install 'wavetank[{extra}]'"
+            ) from ModuleNotFoundError(package, name=package)

@@ -31,6 +31,7 @@ from wavetank.model.apiserver.admission.recorded_replies import WebhookReply
 from wavetank.model.apiserver.last_applied import LAST_APPLIED_ANNOTATION as LAST_APPLIED
 from wavetank.model.cluster.clients import Call
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.interface import Action
 from wavetank.model.json_data import map_children
 
 _PUBLIC_FIELDS = ("apiVersion", "kind", "type", "immutable")
@@ -53,6 +54,12 @@ def redact_trace(trace: Trace) -> Trace:
 def redact_calls(calls: Iterable[Call]) -> list[Call]:
     """Return requests in a form that is the same whether or not they were redacted before."""
     return list(map(SecretRedactor().call, calls))
+
+
+def redact_requests(actions: Iterable[Action]) -> tuple[Action, ...]:
+    """Return the actions of a run without the Secret values that external clients have sent."""
+    redactor = SecretRedactor()
+    return tuple(redactor.call(each) if isinstance(each, Call) else each for each in actions)
 
 
 class SecretRedactor:

@@ -57,6 +57,7 @@ class MachineSetup(Setup):
     - ``secrets``: the values of the manifests' Secrets, which are also hidden in what is applied.
     - ``read_objects``: the manifests' objects before the start adapted them, with those values.
     - ``omissions``: the notes on system objects that the cluster lacks.
+    - ``has_address``: whether client libraries can reach the model in its procedures.
     """
 
     start: Run[Any]
@@ -86,6 +87,7 @@ class MachineSetup(Setup):
     model_checks: ModelChecks = ModelChecks.FULL
     is_varied: bool = False
     before_additions: Checker[Any] | None = None
+    has_address: bool = False
 
     def with_config(self, config: Any, checker: Checker[Any] | None = None) -> Self:
         changed = super().with_config(config, checker)

@@ -83,7 +83,7 @@ class ClusterUnderTest:
             return setup
         if config not in self._other_setups:
             used = config
-            if Use.ETCD_CLIENT in self.uses.allowed:
+            if setup.has_address or Use.ETCD_CLIENT in self.uses.allowed:
                 used = for_own_clients(config, is_stated=False)
             start = start_run(options, setup.start.checker, used)
             self._other_setups[config] = evolve(setup.with_config(used), start=start)

@@ -27,6 +27,7 @@ from wavetank.core.traces.machines import INSTANCE_CLAIM_PREFIX, source_file
 from wavetank.core.traces.objects_read import Reads, code_name, recording_reads
 from wavetank.core.traces.record import describe_provenance, repeat_with_reads
 from wavetank.core.traces.secret_copies import without_secret_copies
+from wavetank.core.traces.secrets import redact_requests
 from wavetank.core.traces.trace import (
     CAUSE_TITLE,
     CIRCUMSTANCES_TITLE,
@@ -225,6 +226,8 @@ def _build_trace(
     )
     ends_in_teardown = failure.ends and not failure.is_built_in
     actions = tuple(run.actions[: record.stop] if ends_in_teardown else run.actions)
+    if run.model.name.startswith("served"):  # a library must read back what it has written
+        actions = redact_requests(actions)
     options = definitions_of(failure.machine).rule_options.get(failure.name)
     is_long = options is not None and options.is_procedure and len(actions) > MAX_DIGESTED_ACTIONS
     trace = Trace(

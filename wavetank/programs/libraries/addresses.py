@@ -1,0 +1,90 @@
+"""The address of the simulated servers, and the environment that leads libraries to it."""
+
+from __future__ import annotations
+
+import os
+import sys
+from _socket import socket
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+from functools import cache
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from unittest.mock import patch
+
+from wavetank.programs.serve.credentials import write_kubeconfig
+
+HOST = "127.0.0.1"
+
+_PORTS_OF_REAL_SERVERS = (2379, 6443)
+
+_IN_CLUSTER_VARIABLES = ("KUBERNETES_SERVICE_HOST", "KUBERNETES_SERVICE_PORT")
+
+_DEFAULT_LOCATION = "KUBE_CONFIG_DEFAULT_LOCATION"
+_MODULES_WITH_DEFAULT_LOCATION = tuple(
+    f"{package}.{module}"
+    for package in ("kubernetes", "kubernetes.aio", "kubernetes_asyncio")
+    for module in ("config", "config.kube_config")
+)
+"""These read ``KUBECONFIG`` only once, when they are imported."""
+
+
+@cache
+def _reserved_socket() -> socket:
+    """Return a socket that never listens, so that a request outside the simulation is refused."""
+    while True:
+        reserved = socket()
+        reserved.bind((HOST, 0))
+        if reserved.getsockname()[1] not in _PORTS_OF_REAL_SERVERS:
+            return reserved
+        reserved.close()
+
+
+def server_port() -> int:
+    """Return the port, which is the same for all tests of this process."""
+    port: int = _reserved_socket().getsockname()[1]
+    return port
+
+
+def server_url() -> str:
+    """Return the URL of the API server, or of etcd."""
+    return f"http://{HOST}:{server_port()}"
+
+
+def is_server_address(host: str, port: int) -> bool:
+    """Return whether a connection to this address goes to the simulated server."""
+    return host in (HOST, "localhost") and port == server_port()
+
+
+@cache
+def _folder() -> TemporaryDirectory[str]:
+    """Return a folder that lasts as long as this process."""
+    return TemporaryDirectory(prefix="wavetank-")
+
+
+@cache
+def kubeconfig_file() -> str:
+    """Return the path of a kubeconfig for :func:`server_url`."""
+    return str(write_kubeconfig(Path(_folder().name, "kubeconfig"), server_url()))
+
+
+@contextmanager
+def as_default_cluster() -> Iterator[None]:
+    """During the block, lead a library's default configuration to the simulated server."""
+    kubeconfig = kubeconfig_file()
+    variables = {"KUBECONFIG": kubeconfig, "no_proxy": "*", "NO_PROXY": "*"}
+    with ExitStack() as stack:
+        for name in (*variables, *_IN_CLUSTER_VARIABLES):
+            stack.callback(_set_variable, name, os.environ.get(name))
+            _set_variable(name, variables.get(name))
+        for name in sys.modules.keys() & _MODULES_WITH_DEFAULT_LOCATION:
+            module = sys.modules[name]
+            stack.enter_context(patch.object(module, _DEFAULT_LOCATION, kubeconfig, create=True))
+        yield
+
+
+def _set_variable(name: str, value: str | None) -> None:
+    if value is None:
+        os.environ.pop(name, None)
+    else:
+        os.environ[name] = value
