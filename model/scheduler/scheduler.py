@@ -74,6 +74,8 @@ def schedule_one(view: View, key: str) -> Reconciling:
     backoff = queue.remaining_backoff_seconds(memory, key, view.now)
     if backoff and (memory.failed[key].is_error or profile.is_1_20):
         return Reconciled(backoff, "in backoff")
+    if wait := queue.seconds_until_retry_after_first_node(memory, view, key):
+        return Reconciled(wait, "in backoff")
     return (yield from _scheduling_cycle(view, memory, profile, pod))
 
 
@@ -96,7 +98,11 @@ def _scheduling_cycle(
         memory = evolve(memory, next_node=(first + decision.looked_at) % len(nodes))
     if decision.node:
         return (yield from assume_and_reserve(view, memory, profile, pod, decision.node))
-    yield Remember(queue.record_scheduling_failure(memory, pod, view.now, decision.plugins))
+    yield Remember(
+        queue.record_scheduling_failure(
+            memory, pod, view.now, decision.plugins, had_no_nodes=not nodes
+        )
+    )
     outcome = ""
     if profile.preempts:
         outcome = yield from try_preemption(view, pod, snapshot, nominated, profile)

@@ -20,9 +20,8 @@ def test_db_survives(tank_simulation):
 
 def test_without_effect(tank_simulation):
     cluster = tank_simulation("k8s/db.yaml")
-    cluster.kubectl.set_image("db", "db:v1")
-    cluster.run_for(10)
-    assert cluster.state.serving_pods("db")
+    pods = cluster.state.objects("Pod", labels={"app": "bd"})
+    assert all(pod.status.ready for pod in pods)
 """
 
 
@@ -39,7 +38,7 @@ def test_the_page_shows_steps_of_the_workflows():
 
 
 @pytest.mark.slow
-def test_the_pytest_job_fails_on_counterexamples_and_weak_passes(tmp_path):
+def test_the_pytest_job_fails_on_counterexamples_and_undecided_tests(tmp_path):
     workflow = WORKFLOWS["pytest-workflow.yml"]
     folder = yaml.safe_load(workflow)["env"]["TESTS"]
     *_, test, upload = steps_of(workflow)
@@ -48,5 +47,5 @@ def test_the_pytest_job_fails_on_counterexamples_and_weak_passes(tmp_path):
     (tmp_path / folder / "test_db.py").write_text(TESTS)
 
     code, printed = run(f"export TESTS={folder} RUNNER_TEMP=temp; {test['run']}", tmp_path)
-    assert code == 1 and "2 failed" in printed and "WeakPassWarning" in printed, printed
+    assert code == 1 and "2 failed" in printed and "is undecided" in printed, printed
     assert list(tmp_path.glob(upload["with"]["path"].replace("${{ runner.temp }}", "temp") + "/*"))

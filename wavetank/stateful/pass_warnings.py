@@ -1,6 +1,7 @@
-"""Warnings for a test whose claims held, but which covered less than it appears to.
+"""What becomes of a test whose claims held, but which covered less than it appears to.
 
-Causes are collected while the test runs, also in workers, and are shown only if it passes.
+Causes are collected while the test runs, also in workers, and count only if it finds no violation.
+An ``Undecided`` cause then fails the test. Any other cause is a warning.
 """
 
 from __future__ import annotations
@@ -12,6 +13,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypeAlias
 from weakref import WeakKeyDictionary
 
+from wavetank.core.errors import BadInput
 from wavetank.core.errors import WeakPassWarning as WeakPassWarning
 from wavetank.core.modules.imported_files import file_of_module
 from wavetank.invariants.validation import describe_misleading_truth
@@ -30,10 +32,28 @@ NO_ACCEPTED_REQUEST = "no accepted request"
 """The key of the gap of a test that reads an address. It makes the test undecided."""
 
 
-class NamedCause(str):
-    """The cause of a warning, with a ``name`` by which a warning filter can select it."""
+class Undecided(str):
+    """A cause that keeps a test from passing. It says what was not checked, and how to fix that.
+
+    It can stand wherever a cause does, also in ``Gaps``.
+    """
+
+
+class Unreached(Undecided):
+    """A cause that says what no run did. More runs could remove it, so only repeatable ones count.
+
+    Those are the timelines, the random runs with a fixed seed, and the run of a plain test.
+    """
+
+
+class NamedCause(Undecided):
+    """A cause that the warning filter ``ignore:NAME`` accepts, by its ``name``."""
 
     name: str
+
+
+class NothingTested(BadInput, AssertionError):
+    """The failure of an undecided test: its runs could not have found some violation."""
 
 
 _causes: WeakKeyDictionary[type[Any], set[str]] = WeakKeyDictionary()
@@ -42,6 +62,11 @@ _causes: WeakKeyDictionary[type[Any], set[str]] = WeakKeyDictionary()
 def warn_if_test_passes(machine: ModelMachine[Any] | MachineClass, cause: str) -> None:
     """Give the test of a machine, or of its class, one warning with this cause if it passes."""
     causes_of(machine if isinstance(machine, type) else type(machine)).add(cause)
+
+
+def leave_undecided(machine: ModelMachine[Any] | MachineClass, cause: str) -> None:
+    """Fail the test of a machine, or of its class, with this cause if it finds no violation."""
+    warn_if_test_passes(machine, Undecided(cause))
 
 
 def causes_of(machine: MachineClass) -> set[str]:
@@ -79,46 +104,51 @@ def note_call(gaps: Gaps, problem: str, *, is_returned: bool = True) -> bool:
 
 
 def holds(machine: ModelMachine[Any], condition: Callable[..., object], *arguments: object) -> bool:
-    """Call a condition of the user's. A pass warns if its result was true only by its type."""
+    """Call a condition of the user's. The test cannot pass if it was true only by its type."""
     __tracebackhide__ = True
     result = condition(*arguments)
-    if cause := describe_misleading_truth(condition, result):
-        warn_if_test_passes(machine, cause)
+    cause = describe_misleading_truth(condition, result)
+    # A precondition may ask whether an attribute of the machine is set, or is not empty.
+    if cause and not any(result is each for each in vars(machine).values()):
+        leave_undecided(machine, cause)
     return bool(result)
 
 
 def show_pass_warnings(machine: MachineClass) -> None:
-    """Warn of each cause, at the user's class or plain test, and forget it."""
-    causes = sorted(causes_of(machine))
+    """Raise ``NothingTested`` for the ``Undecided`` causes, or else warn of each. Forget them."""
+    __tracebackhide__ = True
+    causes = sorted(each for each in causes_of(machine) if not _is_accepted(each))
     causes_of(machine).clear()
+    if undecided := [each for each in causes if isinstance(each, Undecided)]:
+        name, file, line = _test_of(machine)
+        title = f"{name} is undecided ({Path(file).name}:{line}):"
+        raise NothingTested("\n  ".join((title, *undecided)))
     for cause in causes:
         warn_at_test(machine, cause)
 
 
 def warn_at_test(machine: MachineClass, cause: str) -> None:
     """Warn at once, at the user's class or plain test."""
-    name, function = getattr(machine, PLAIN_TEST_ATTRIBUTE, (machine.__name__, None))
-    file, line = _place_of(machine, function)
-    message = f"{name}: {cause}"
-    if isinstance(cause, NamedCause):
-        message = _with_name(message, cause.name)
-    warnings.warn_explicit(message, WeakPassWarning, file, line, machine.__module__)
+    name, file, line = _test_of(machine)
+    warnings.warn_explicit(f"{name}: {cause}", WeakPassWarning, file, line, machine.__module__)
 
 
-def _with_name(message: str, name: str) -> str:
-    """Put the name last, because users' filters match the start of the message.
+def _is_accepted(cause: str) -> bool:
+    """Return whether the filter that wins among those for the cause's name ignores it.
 
-    A filter of ``-W`` can match nothing but the start. So if a filter asks for just this name, as
-    ``-W ignore:silent-node`` does, put the name first.
+    A filter for every warning, or for a whole category, accepts nothing.
     """
-    patterns = filter(None, (each[1] for each in warnings.filters))
-    if any(each.fullmatch(name) and not each.match(message) for each in patterns):
-        return f"{name}: {message}"
-    return f"{message} [{name}]"
+    if isinstance(cause, NamedCause):
+        for action, pattern, *_ in warnings.filters:
+            if pattern and pattern.fullmatch(cause.name) and not pattern.match(""):
+                return action == "ignore"
+    return False
 
 
-def _place_of(machine: MachineClass, function: Any) -> tuple[str, int]:
+def _test_of(machine: MachineClass) -> tuple[str, str, int]:
+    """Return the name, the file and the line of the user's class or plain test."""
+    name, function = getattr(machine, PLAIN_TEST_ATTRIBUTE, (machine.__name__, None))
     if code := getattr(function and unwrap(function), "__code__", None):
-        return code.co_filename, code.co_firstlineno
+        return name, code.co_filename, code.co_firstlineno
     definition = class_definition(machine)
-    return file_of_module(machine.__module__), definition.lineno if definition else 1
+    return name, file_of_module(machine.__module__), definition.lineno if definition else 1

@@ -14,7 +14,8 @@ from wavetank.stateful.options.cluster_source import describe_cluster_source
 from wavetank.stateful.options.definitions import definitions_of
 from wavetank.stateful.options.machine_options import read_machine_options
 from wavetank.stateful.options.setup import load_machine_setup
-from wavetank.stateful.passes.statistics import NothingTested, pop_totals
+from wavetank.stateful.pass_warnings import NothingTested
+from wavetank.stateful.passes.statistics import pop_totals
 
 pytestmark = pytest.mark.usefixtures("whole_search")
 
@@ -190,10 +191,6 @@ def test_a_pass_summarizes_what_was_tried(app, monkeypatch):
         def release(self):
             self.kubectl.set_image("web", "web:v2")
 
-        @precondition(lambda self: False)
-        @rule()
-        def roll_back(self): ...
-
         @invariant()
         def a_pod_serves(self):
             assert self.state.serving_pods("web")
@@ -208,16 +205,17 @@ def test_a_pass_names_unused_rules_and_missed_targets(app):
     def web_has_ninety_pods(cluster):
         return len(cluster.ready_pods("web")) == 90
 
-    class Partly(app(deployment())):
+    class Base(app(deployment())):
+        @precondition(lambda self: False)
+        @rule()
+        def shrink(self): ...
+
+    class Partly(Base):
         max_disturbances = 1
 
         @rule()
         def grow(self):
             self.kubectl.scale("web", 3)
-
-        @precondition(lambda self: False)
-        @rule()
-        def shrink(self): ...
 
     summary = run_test(Partly)
     assert "shrink never" in summary and "targets missed: web_has_ninety_pods" in summary
