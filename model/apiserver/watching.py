@@ -169,8 +169,7 @@ def _advance_watch(watch: Watch, cache: WatchCache) -> tuple[Watch, tuple[WatchE
             events.append(bookmark_event(watch, cache.revision, {INITIAL_EVENTS_END: "true"}))
         return evolve(watch, begins=False, position=cache.revision), tuple(events)
     if cache.is_too_old(kind, watch.position) or _predates_crd(watch, cache):
-        message = f"too old resource version: {watch.position} ({cache.revision})"
-        return _terminate_watch(watch, failure_response(410, message))
+        return evolve(watch, is_over=True), (expired_event(watch, cache),)
     window: EventWindow = cache.windows.get(kind, EventWindow())
     changes = tuple(
         event
@@ -179,6 +178,12 @@ def _advance_watch(watch: Watch, cache: WatchCache) -> tuple[Watch, tuple[WatchE
     )
     position = max(watch.position, cache.revision)
     return (watch if position == watch.position else evolve(watch, position=position)), changes
+
+
+def expired_event(watch: Watch, cache: WatchCache) -> WatchEvent:
+    """Return the ERROR event of a watch whose next events the cache has dropped."""
+    message = f"too old resource version: {watch.position} ({cache.revision})"
+    return WatchEvent("ERROR", failure_response(410, message).body)
 
 
 def _terminate_watch(watch: Watch, error: HttpResponse) -> tuple[Watch, tuple[WatchEvent, ...]]:

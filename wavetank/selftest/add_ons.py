@@ -73,6 +73,7 @@ PROGRAMS = AddOn(
         "programs.kubernetes.confirm": "confirm",
         "programs.kubernetes.machine_test": "run_machine",
         "programs.kubernetes.releases": "find_release KubernetesRelease",
+        "programs.libraries.servers": "address_named start_servers",
         "programs.operators.mocks": "has_mocks",
         "programs.serve.cluster": "serving Cluster",
     },

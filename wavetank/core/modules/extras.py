@@ -7,7 +7,7 @@ from importlib.util import find_spec
 
 from wavetank.core.errors import BadInput
 
-_PACKAGES_OF_EXTRAS = {"libraries": ("h11", "time_machine")}
+_PACKAGES_OF_EXTRAS = {"libraries": ("h11",)}
 
 
 def require_package(feature: str, package: str, *also_needed: str) -> None:

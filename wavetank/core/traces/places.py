@@ -30,8 +30,8 @@ class Place:
 
     ``second`` is the time for which the call has waited, if the place is ``DURING`` it.
     ``BEFORE`` it, that is the length of a delay, the time for which a lost write may still arrive,
-    or the number of writes that a follower lacks. ``pause`` is the length of a pause, a cut-off or
-    a lag, or the time after which a call fails if its request or reply is lost.
+    the number of writes that a follower lacks, or a ``WatchBreak``. ``pause`` is the length of a
+    pause, a cut-off or a lag, or the time after which a call fails if its request or reply is lost.
     The call of a client has no arguments, as in ``etcd.put in client 2``.
     """
 
@@ -70,6 +70,17 @@ class Interruption(Enum):
 
     Its place has the task's name as ``call``, and the ``number`` of the scheduler's choice.
     """
+
+
+class WatchBreak(Enum):
+    """How a watch breaks. Its place has the value as ``second``."""
+
+    RESET = 0
+    """Its connection is reset."""
+    EXPIRED = 1
+    """The API server has dropped the events that it needs, and answers 410."""
+    CLOSED = 2
+    """The API server ends it early, without an error."""
 
 
 DELAY_EVENTS = (Interruption.DELAY, Interruption.DELAYS)

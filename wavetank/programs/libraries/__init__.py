@@ -1,5 +1,5 @@
 """The servers behind ``api_url``, ``kubeconfig`` and ``etcd_url``, for unmodified client libraries.
 
-The simulated sockets ask ``servers.py`` for a connection. ``exchanges.py`` makes each request on it
-a call of the procedure, which ``kubernetes.py`` or ``etcd.py`` answers from the machine's own run.
+``servers.py`` gives each simulated connection to ``kube_server.py`` or ``etcd_gateway.py``, and
+``grpc_channels.py`` stands in for gRPC. ``calls.py`` makes each request a call of the procedure.
 """

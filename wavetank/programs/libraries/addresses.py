@@ -6,19 +6,21 @@ import os
 import sys
 from _socket import socket
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import AbstractContextManager, ExitStack, contextmanager
 from functools import cache
 from pathlib import Path
 from tempfile import TemporaryDirectory
+from types import FrameType
 from unittest.mock import patch
 
 from wavetank.programs.serve.credentials import write_kubeconfig
+from wavetank.stateful.runtime.callers import NotSimulated, users_line
 
 HOST = "127.0.0.1"
 
 _PORTS_OF_REAL_SERVERS = (2379, 6443)
 
-_IN_CLUSTER_VARIABLES = ("KUBERNETES_SERVICE_HOST", "KUBERNETES_SERVICE_PORT")
+_PROXY_VARIABLES = ("http_proxy", "https_proxy", "all_proxy")
 
 _DEFAULT_LOCATION = "KUBE_CONFIG_DEFAULT_LOCATION"
 _MODULES_WITH_DEFAULT_LOCATION = tuple(
@@ -68,18 +70,39 @@ def kubeconfig_file() -> str:
     return str(write_kubeconfig(Path(_folder().name, "kubeconfig"), server_url()))
 
 
+def request_outside_procedure(caller: FrameType) -> NotSimulated:
+    """Return the error for a request that the caller sends while no server runs."""
+    return NotSimulated(
+        f"{users_line(caller)}a library reaches the simulated server only from a @procedure; "
+        "move this request into one, or use self.state, self.kubectl or self.etcd_client here"
+    )
+
+
 @contextmanager
 def as_default_cluster() -> Iterator[None]:
     """During the block, lead a library's default configuration to the simulated server."""
     kubeconfig = kubeconfig_file()
-    variables = {"KUBECONFIG": kubeconfig, "no_proxy": "*", "NO_PROXY": "*"}
     with ExitStack() as stack:
-        for name in (*variables, *_IN_CLUSTER_VARIABLES):
-            stack.callback(_set_variable, name, os.environ.get(name))
-            _set_variable(name, variables.get(name))
+        stack.enter_context(_variables(KUBECONFIG=kubeconfig, KUBERNETES_SERVICE_HOST=None))
         for name in sys.modules.keys() & _MODULES_WITH_DEFAULT_LOCATION:
             module = sys.modules[name]
             stack.enter_context(patch.object(module, _DEFAULT_LOCATION, kubeconfig, create=True))
+        yield
+
+
+def without_proxies() -> AbstractContextManager[None]:
+    """During the block, keep a proxy of the environment from taking the requests."""
+    names = [name for name in os.environ if name.lower() in _PROXY_VARIABLES]
+    return _variables(**dict.fromkeys(names))
+
+
+@contextmanager
+def _variables(**values: str | None) -> Iterator[None]:
+    """Set environment variables during the block. None removes one."""
+    with ExitStack() as stack:
+        for name, value in values.items():
+            stack.callback(_set_variable, name, os.environ.get(name))
+            _set_variable(name, value)
         yield
 
 

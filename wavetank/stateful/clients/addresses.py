@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
+from wavetank.core.errors import BadInput
 from wavetank.core.modules.extras import require_extra
-from wavetank.stateful.pass_warnings import NO_ACCEPTED_REQUEST, note_gap
+from wavetank.stateful.pass_warnings import NO_ACCEPTED_REQUEST, Unreached, note_gap
 from wavetank.stateful.user_code.user_source import is_library_class
 from wavetank.stateful.uses import Use
 
@@ -20,15 +21,17 @@ def read_address(machine: ModelMachine[Any], name: str) -> str:
         if name in vars(cls) and not is_library_class(cls):
             own: Any = vars(cls)[name]
             return own.__get__(machine) if hasattr(own, "__get__") else own  # type: ignore[no-any-return]
-    require_extra(f"self.{name}", "libraries")
-    from wavetank.programs.libraries.addresses import kubeconfig_file, server_url
-
     execution = machine._wavetank
-    execution.note_built_in_attributes([name])
-    advice = "send one with a client library, in a @procedure"
-    note_gap(execution.gaps, NO_ACCEPTED_REQUEST, f"no request reached self.{name}; {advice}")
+    require_extra(f"self.{name}", "libraries")
+    from wavetank.programs.libraries.servers import address_named
+
     if not execution.setup.has_address:
-        execution.uses.require(Use.ADDRESS)
-        if execution.rule_run is not None:
-            execution.rule_run.stop_if_server_is_missing()
-    return kubeconfig_file() if name == "kubeconfig" else server_url()
+        execution.uses.require(Use.ADDRESS)  # a search then starts again, with a server
+        raise BadInput(
+            f"{name} needs a machine whose own methods read self.{name}; outside a machine, "
+            "wavetank.serving gives a library a cluster"
+        )
+    execution.note_built_in_attributes([name])
+    cause = f"no request reached self.{name}; send one with a client library, in a @procedure"
+    note_gap(execution.gaps, NO_ACCEPTED_REQUEST, Unreached(cause))
+    return address_named(name)

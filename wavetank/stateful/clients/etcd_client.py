@@ -60,7 +60,7 @@ from wavetank.model.etcd.ticks import needs_ticks
 from wavetank.model.etcd.validation import request_validation_error
 from wavetank.model.etcd.watch_stream import WatchCreate, WatchResponse, is_empty_watch_range
 from wavetank.model.semantic_types import MemberId
-from wavetank.stateful.clients.network import Request, breaks_watch, events_get_through
+from wavetank.stateful.clients.network import Request, events_get_through, watch_break
 from wavetank.stateful.clients.stale_reads import stale_reply
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.runtime.rule_calls import ClientCall, rule_call, rule_calls
@@ -255,9 +255,14 @@ class EtcdClient:
         request = WatchCreate(key, range_end, start_revision, prev_kv, kinds)
         _check_request("watch", request)
         self._reject_in_invariant("etcd.watch")
-        if is_empty_watch_range(key, range_end):
-            return EtcdError(EMPTY_WATCH_RANGE)
         self._note_contents("watch", request)
+        return self._open_watch(request, resume=resume, require_leader=require_leader)
+
+    def _open_watch(
+        self, request: WatchCreate, *, resume: bool, require_leader: bool
+    ) -> EtcdWatch | EtcdError:
+        if is_empty_watch_range(request.key, request.range_end):
+            return EtcdError(EMPTY_WATCH_RANGE)
         if require_leader:
             self._await_harmless_election()
         if (server := self._connect(self._deadline(), is_local=True)) is None:
@@ -294,6 +299,12 @@ class EtcdClient:
             aside._execution = execution.scratch_copy()
             return aside._send(method, request, expected)
         self._note_contents(method, request)
+        reply = self._reply_to(request)
+        assert isinstance(reply, (expected, EtcdError))
+        return reply
+
+    def _reply_to(self, request: OwnRequest) -> Reply | EtcdError:
+        execution = self._execution
         is_local = is_serializable(request) or bool(request_validation_error(request))
         if not is_local:
             self._await_harmless_election()
@@ -316,7 +327,6 @@ class EtcdClient:
                 execution.time.raft_schedule.note_late_lease(reply.id)
             if clients is not None and task is not None:
                 clients.pauses.note_lease_owner(reply.id, task.client)
-        assert isinstance(reply, expected)
         return reply
 
     def _reply_of(
@@ -433,7 +443,7 @@ class EtcdWatch:
             return WatchResponse(self._number, revision=self._revision)
         client._wait(lambda: False, self._execution.time.clock)  # for all that is on its way
         may_break = not self._resumes and self._is_open and not self._execution.checks.is_checking
-        if may_break and breaks_watch(self._execution):
+        if may_break and watch_break(self._execution) is not None:
             self._cancel_reason = BROKEN_CONNECTION
         subscription = self._last_subscription if self._cancel_reason else self._subscription
         if self._cancel_reason and self._subscription and not self._execution.checks.is_checking:

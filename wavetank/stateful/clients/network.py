@@ -9,13 +9,13 @@ This module must stay outside ``execution/``, for the reason that ``runtime/rule
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from math import inf
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 from attrs import frozen
 
-from wavetank.core.traces.places import MAX_LATE_SECONDS, Interruption, Place, When
+from wavetank.core.traces.places import MAX_LATE_SECONDS, Interruption, Place, WatchBreak, When
 
 if TYPE_CHECKING:
     from wavetank.stateful.execution.concurrency.client_log import Absence
@@ -49,6 +49,7 @@ class Request(Generic[T]):
     - ``send_late``: for a write, performs it after its caller has given up.
     - ``is_awaited``: the caller waits for the result. Otherwise ``timed_out`` is called at once.
     - ``connect_timeout``: the seconds after which the caller gives up if it is cut off.
+    - ``has_given_up``: for a library, which keeps its own timeout, whether it no longer waits.
     """
 
     send: Callable[[], T]
@@ -58,6 +59,7 @@ class Request(Generic[T]):
     send_late: Callable[[], object] | None = None
     is_awaited: bool = True
     connect_timeout: float = inf
+    has_given_up: Callable[[], bool] | None = None
 
     def failure_seconds(self) -> list[float]:
         """Return each time that a failure can take, shortest first."""
@@ -113,8 +115,19 @@ def time_out(
     __tracebackhide__ = True
     assert execution.rule_run is not None
     if seconds and request.is_awaited:
-        execution.time.run_for(seconds)
+        _wait(execution, request, seconds)
     return execution.rule_run.noted(request.timed_out(reply, seconds))
+
+
+def _wait(execution: Execution[Any], request: Request[Any], seconds: float) -> bool:
+    """Let that many seconds pass. Return False as soon as the caller gives up."""
+    __tracebackhide__ = True
+    if request.has_given_up is None:
+        execution.time.run_for(seconds)
+        return True
+    if request.has_given_up():
+        return False
+    return not execution.time.run_until(request.has_given_up, execution.time.after(seconds))
 
 
 def present_cut_off(execution: Execution[Any]) -> Absence | None:
@@ -133,8 +146,7 @@ def _gets_through(execution: Execution[Any], request: Request[Any], patience: fl
     seconds = cut_off.end - execution.time.now
     if patience <= seconds or not request.is_awaited:
         return False
-    execution.time.run_for(seconds)
-    return True
+    return _wait(execution, request, seconds)
 
 
 def events_get_through(execution: Execution[Any], deadline: float) -> bool:
@@ -146,13 +158,17 @@ def events_get_through(execution: Execution[Any], deadline: float) -> bool:
     return cut_off.end <= execution.time.now
 
 
-def breaks_watch(execution: Execution[Any]) -> bool:
-    """Return whether the watch that the present call reads breaks, and its new events are lost."""
+def watch_break(
+    execution: Execution[Any], ways: Iterable[WatchBreak] = (WatchBreak.RESET,)
+) -> WatchBreak | None:
+    """Return how the watch that the present call reads breaks, so that its new events are lost."""
     rule_run = execution.rule_run
     if rule_run is None or not rule_run.may_lose:
-        return False
-    rule_run.offer(Interruption.BROKEN_WATCH, When.BEFORE)
-    return rule_run.inject(Interruption.BROKEN_WATCH, When.BEFORE) is not None
+        return None
+    for way in ways:
+        rule_run.offer(Interruption.BROKEN_WATCH, When.BEFORE, second=way.value)
+    place = rule_run.inject(Interruption.BROKEN_WATCH, When.BEFORE)
+    return None if place is None else WatchBreak(place.second)
 
 
 def _planned_seconds(request: Request[Any], place: Place) -> float:

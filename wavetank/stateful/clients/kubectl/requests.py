@@ -77,7 +77,7 @@ def perform_operation(execution: Execution[Any], granted: Run[Any], action: Acti
     note_call(execution.gaps, "")
     execution.kubectl.stats.add_accepted()
     if response.obj is not None:
-        _inform_admission(execution, response.obj.kind)
+        inform_admission(execution, response.obj.kind)
     return True
 
 
@@ -206,7 +206,7 @@ def _steps_of_request(execution: Execution[Any], name: str) -> Iterator[Action]:
     yield from execution.time.schedule.run_for(MAX_REQUESTS_PER_OPERATION * timeout)
 
 
-def _inform_admission(execution: Execution[Any], kind: str) -> None:
+def inform_admission(execution: Execution[Any], kind: str) -> None:
     """Let admission see a write that configures it, as it does before kubectl can start again."""
     plane = control_plane_of(execution.run.state)
     if kind not in _ADMISSION_KINDS and not plane.stored_objects("ValidatingAdmissionPolicy"):

@@ -1,0 +1,126 @@
+"""Makes a library's requests calls of the procedure, and sends them through its network."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from math import inf
+from typing import Any, Generic, NoReturn, TypeVar
+
+from wavetank.stateful.clients.network import (
+    QUICK_FAILURE_SECONDS,
+    Request,
+    events_get_through,
+    exchange,
+)
+from wavetank.stateful.execution.call_records import CallRecord
+from wavetank.stateful.execution.concurrency.peers import Peer
+from wavetank.stateful.execution.execution import Execution
+from wavetank.stateful.pass_warnings import NO_ACCEPTED_REQUEST, Unreached, note_gap
+from wavetank.stateful.runtime.callers import NotSimulated
+from wavetank.stateful.user_code.call_sites import CallName
+
+T = TypeVar("T")
+
+BROKEN_CONNECTION = "the connection breaks"
+GIVEN_UP = "the client gives up"
+
+
+class Outcome(Generic[T]):
+    """What a request leads to, and the ``text`` of that in a report. It is false if it has failed.
+
+    Without a ``response``, the connection breaks.
+    """
+
+    def __init__(self, response: T | None, text: str, *, is_ok: bool) -> None:
+        self.response = response
+        self.text = text
+        self.error = "" if is_ok else text
+
+    def __bool__(self) -> bool:
+        return not self.error
+
+    def __repr__(self) -> str:
+        return self.text
+
+
+class Calls:
+    """The calls of one connection, whose server's end is ``peer``."""
+
+    def __init__(self, execution: Execution[Any], peer: Peer) -> None:
+        assert execution.rule_run is not None
+        self.execution = execution
+        self.peer = peer
+        self._rule_run = execution.rule_run
+
+    @contextmanager
+    def _making(self, name: str, target: str, contents: str) -> Iterator[CallRecord]:
+        __tracebackhide__ = True
+        call_name = CallName(f"{name}()", (target,))
+        with self._rule_run.making_call(call_name, sys._getframe()) as record:
+            record.note_arguments([target], {})
+            record.note_contents(contents)
+            yield record
+
+    def request(
+        self,
+        name: str,
+        target: str,
+        contents: str,
+        *,
+        send: Callable[[], Outcome[T]],
+        send_late: Callable[[], object] | None,
+        timeout: tuple[float, Outcome[T]],
+    ) -> Outcome[T]:
+        """Make a call such as ``api.get``, about the object or key ``target``.
+
+        If its request or reply is lost, either the connection breaks, or the server's ``timeout``
+        ends: that has the seconds and the outcome. The library may give up before then.
+        """
+        __tracebackhide__ = True
+        slow_seconds, slow_outcome = timeout
+
+        def timed_out(reply: Outcome[T] | None, seconds: float) -> Outcome[T]:
+            effect = "" if reply is None else f" (the server's reply was: {reply.text})"
+            if self.peer.is_closed:
+                return Outcome(None, GIVEN_UP + effect, is_ok=False)
+            if seconds < slow_seconds:
+                return Outcome(None, BROKEN_CONNECTION + effect, is_ok=False)
+            return Outcome(slow_outcome.response, slow_outcome.text + effect, is_ok=False)
+
+        request = Request(
+            send,
+            timed_out,
+            failures=(QUICK_FAILURE_SECONDS, slow_seconds),
+            send_late=send_late,
+            has_given_up=lambda: self.peer.is_closed,
+        )
+        with self._making(name, target, contents):
+            return exchange(self.execution, request)
+
+    def deliver(self, name: str, target: str, take: Callable[[], Outcome[T]]) -> Outcome[T]:
+        """Make the call in which a watch gets its news. That waits while its client is cut off."""
+        __tracebackhide__ = True
+        with self._making(name, target, target):
+            events_get_through(self.execution, inf)
+            outcome: Outcome[T] = Outcome(None, GIVEN_UP, is_ok=False)
+            if not self.peer.is_closed:
+                outcome = take()
+            self._rule_run.note_result(outcome)
+        return outcome
+
+    def note_answer(self, request: str, outcome: Outcome[Any]) -> None:
+        """Record the server's answer to a request about its data. One must be accepted."""
+        cause = "" if outcome else f"no request of a library was accepted: {request}: {outcome}"
+        gaps = self.execution.gaps
+        if gaps.get(NO_ACCEPTED_REQUEST) != "":
+            gaps.pop(NO_ACCEPTED_REQUEST, None)
+            note_gap(gaps, NO_ACCEPTED_REQUEST, cause and Unreached(cause))
+
+    def refuse(self, feature: str, advice: str) -> NoReturn:
+        """End the test, because a library needs something that is not simulated."""
+        __tracebackhide__ = True
+        assert self._rule_run.runtime is not None
+        line = self._rule_run.runtime.users_line()
+        self._rule_run.stop(NotSimulated(f"{line}{feature} is not simulated; {advice}"))

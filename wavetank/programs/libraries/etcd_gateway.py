@@ -1,0 +1,166 @@
+"""Serves etcd's JSON gateway on a simulated connection (``api/etcdserverpb/gw/rpc.pb.gw.go``)."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections import deque
+from http import HTTPStatus
+from typing import Any
+
+from wavetank.programs.libraries.calls import Calls, Outcome
+from wavetank.programs.libraries.etcd_json import Message
+from wavetank.programs.libraries.etcd_service import KEEP_ALIVE, VERSION, WATCH, EtcdService, Status
+from wavetank.programs.libraries.etcd_streams import serve_call
+from wavetank.programs.libraries.http_requests import read_request
+from wavetank.programs.serve.handler import IncomingRequest, ServerResponse
+from wavetank.programs.serve.wire import encode_chunk, encode_response, encode_stream_head
+from wavetank.stateful.execution.concurrency.peers import Peer
+from wavetank.stateful.execution.execution import Execution
+
+_METHODS = {
+    "kv/range": "KV/Range",
+    "kv/put": "KV/Put",
+    "kv/deleterange": "KV/DeleteRange",
+    "kv/txn": "KV/Txn",
+    "kv/compaction": "KV/Compact",
+    "watch": WATCH,
+    "lease/grant": "Lease/LeaseGrant",
+    "lease/keepalive": KEEP_ALIVE,
+    **dict.fromkeys(("lease/revoke", "kv/lease/revoke"), "Lease/LeaseRevoke"),
+    **dict.fromkeys(("lease/timetolive", "kv/lease/timetolive"), "Lease/LeaseTimeToLive"),
+    **dict.fromkeys(("lease/leases", "kv/lease/leases"), "Lease/LeaseLeases"),
+    "cluster/member/list": "Cluster/MemberList",
+    "maintenance/status": "Maintenance/Status",
+    "auth/authenticate": "Auth/Authenticate",
+}
+"""The method of gRPC for each path below ``/v3/``."""
+
+_OTHER_SERVICES = re.compile(r"/(v3|v3beta)/(auth|cluster|election|lock|maintenance)/|/v2/|/metrics")
+
+_CODES = {
+    "INVALID_ARGUMENT": (3, 400),
+    "NOT_FOUND": (5, 404),
+    "RESOURCE_EXHAUSTED": (8, 429),
+    "FAILED_PRECONDITION": (9, 400),
+    "OUT_OF_RANGE": (11, 400),
+    "UNAVAILABLE": (14, 503),
+    "DATA_LOSS": (15, 500),
+}
+"""The number of each code of gRPC, and its HTTP status."""
+
+_TEXT = "text/plain; charset=utf-8"
+
+
+def serve_gateway(execution: Execution[Any], peer: Peer) -> None:
+    """Answer the request of a connection."""
+    __tracebackhide__ = True
+    calls = Calls(execution, peer)
+    if (request := read_request(calls)) is None:
+        return
+    requires_leader = request.headers.get("grpc-metadata-hasleader") == "true"
+    service = EtcdService(calls, requires_leader=requires_leader)
+    path = request.target.partition("?")[0]
+    rpc = _METHODS.get(re.sub(r"^/(v3|v3beta)/", "", path))
+    if path in ("/version", "/health"):
+        outcome = service.call(path[1:], "", "", lambda: _describe_server(service, path))
+        _send(peer, outcome.response)
+    elif rpc is None and _OTHER_SERVICES.match(path):
+        service.refuse(path)
+    elif rpc is None:
+        calls.note_answer(f"{request.method} {path}", Outcome(None, "404 Not Found", is_ok=False))
+        _send(peer, ServerResponse(404, b"Not Found\n", _TEXT))
+    elif request.method != "POST":
+        _send(peer, ServerResponse(405, b"Method Not Allowed\n", _TEXT))
+    else:
+        _serve_method(service, rpc, request)
+
+
+def _serve_method(service: EtcdService, rpc: str, request: IncomingRequest) -> None:
+    __tracebackhide__ = True
+    peer = service.calls.peer
+    try:
+        messages = _parse_messages(request.body)
+    except ValueError as error:
+        _send(peer, Status("INVALID_ARGUMENT", f"the body is not JSON: {error}"))
+        return
+    if rpc in (WATCH, KEEP_ALIVE):
+        stream = _GatewayStream(peer, messages)
+        if serve_call(service, rpc, stream):
+            stream.finish()
+        else:
+            peer.reset()
+    else:
+        _send(peer, service.answer(rpc, messages[0] if messages else {}))
+
+
+def _parse_messages(body: bytes) -> list[Message]:
+    """A stream's messages follow each other."""
+    messages = []
+    rest = body.decode().strip()
+    while rest:
+        message, end = json.JSONDecoder().raw_decode(rest)
+        messages.append(message)
+        rest = rest[end:].lstrip()
+    return messages
+
+
+def _describe_server(service: EtcdService, path: str) -> Outcome[ServerResponse]:
+    code = 200
+    if path == "/version":
+        data = {"etcdserver": VERSION, "etcdcluster": f"{VERSION.rpartition('.')[0]}.0"}
+    elif service.has_leader():
+        data = {"health": "true", "reason": ""}
+    else:
+        code = 503
+        data = {"health": "false", "reason": "RAFT NO LEADER"}
+    return Outcome(ServerResponse(code, _dump(data)), str(code), is_ok=code == 200)
+
+
+def _send(peer: Peer, response: ServerResponse | Message | Status | None) -> None:
+    if response is None:
+        peer.reset()
+        return
+    if isinstance(response, Status):
+        number, code = _CODES[response.code]
+        error = {"error": response.message, "code": number, "message": response.message}
+        response = ServerResponse(code, _dump(error))
+    elif isinstance(response, dict):
+        response = ServerResponse(200, _dump(response))
+    peer.send(encode_response(response, keeps=False))
+
+
+def _dump(data: object) -> bytes:
+    return json.dumps(data, separators=(",", ":")).encode()
+
+
+class _GatewayStream:
+    """A ``Stream`` whose requests have all arrived. Each response is a line."""
+
+    def __init__(self, peer: Peer, requests: list[Message]) -> None:
+        self._peer = peer
+        self._requests = deque(requests)
+        self._has_begun = False
+
+    def has_request(self) -> bool:
+        return bool(self._requests)
+
+    def next_request(self) -> Message | None:
+        return self._requests.popleft() if self._requests else None
+
+    def respond(self, response: Message | Status) -> None:
+        if isinstance(response, dict):
+            self._write(200, _dump({"result": response}) + b"\n")
+            return
+        number, code = _CODES[response.code]
+        error = {"grpc_code": number, "http_code": code, "message": response.message}
+        self._write(code, _dump({"error": error | {"http_status": HTTPStatus(code).phrase}}))
+
+    def finish(self) -> None:
+        """End the response."""
+        self._write(200, b"")
+
+    def _write(self, code: int, content: bytes) -> None:
+        head = b"" if self._has_begun else encode_stream_head(code=code)
+        self._has_begun = True
+        self._peer.send(head + encode_chunk(content))

@@ -1,0 +1,240 @@
+"""etcd's v3 API in its JSON form, over ``EtcdClient``. The gateway and gRPC both use it."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from functools import partial
+from typing import Any, NamedTuple, NoReturn, TypeAlias
+
+from wavetank.model.etcd.cluster import EtcdState
+from wavetank.model.etcd.errors import AUTH_NOT_ENABLED, GRPC_CODES, NO_LEADER
+from wavetank.model.etcd.lease_requests import (
+    LeaseGrant,
+    LeaseKeepAlive,
+    LeaseLeases,
+    LeaseRevoke,
+    LeaseTimeToLive,
+)
+from wavetank.model.etcd.own_clients import OwnRequest
+from wavetank.model.etcd.requests import Compact, DeleteRange, Put, Range, Txn, is_read_only
+from wavetank.model.semantic_types import MemberId
+from wavetank.programs.libraries.addresses import server_url
+from wavetank.programs.libraries.calls import Calls, Outcome
+from wavetank.programs.libraries.etcd_json import (
+    MalformedMessage,
+    Message,
+    decode_request,
+    encode_reply,
+)
+from wavetank.stateful.clients.etcd_client import EtcdClient, EtcdError
+from wavetank.stateful.execution.concurrency.call_texts import describe_response
+
+VERSION = "3.5.1"
+"""The version of the etcd with which the tests compare these answers."""
+
+CLUSTER_ID = 1
+
+REQUEST_TIMEOUT_SECONDS = 7
+"""After this time a member gives up a request (``ReqTimeout`` in server/config/config.go)."""
+
+WATCH = "Watch/Watch"
+KEEP_ALIVE = "Lease/LeaseKeepAlive"
+
+
+class Status(NamedTuple):
+    """An error of gRPC: the name of its ``code``, and its ``message``."""
+
+    code: str
+    message: str
+
+
+Answer: TypeAlias = Outcome[Message | Status]
+
+TIMED_OUT = Status("UNAVAILABLE", "etcdserver: request timed out")
+
+_REQUESTS: Mapping[str, tuple[str, type[OwnRequest]]] = {
+    "KV/Range": ("get", Range),
+    "KV/Put": ("put", Put),
+    "KV/DeleteRange": ("delete", DeleteRange),
+    "KV/Txn": ("txn", Txn),
+    "KV/Compact": ("compact", Compact),
+    "Lease/LeaseGrant": ("lease_grant", LeaseGrant),
+    "Lease/LeaseRevoke": ("lease_revoke", LeaseRevoke),
+    KEEP_ALIVE: ("lease_keep_alive", LeaseKeepAlive),
+    "Lease/LeaseTimeToLive": ("lease_time_to_live", LeaseTimeToLive),
+    "Lease/LeaseLeases": ("lease_leases", LeaseLeases),
+}
+"""For each method of gRPC, that of ``EtcdClient`` and the model's request."""
+
+
+def failure(status: Status) -> Outcome[Any]:
+    """Return the outcome of a request that etcd answers with an error."""
+    return Outcome(status, status.message, is_ok=False)
+
+
+def status_of(error: EtcdError) -> Status:
+    """Return the status with which etcd reports an error."""
+    return TIMED_OUT if error.is_unknown else Status(GRPC_CODES[error.error], error.error)
+
+
+class EtcdService:
+    """Answers the requests of one connection. With ``requires_leader``, it fails without one."""
+
+    def __init__(self, calls: Calls, *, requires_leader: bool = False) -> None:
+        self.calls = calls
+        self.requires_leader = requires_leader
+        self._execution = calls.execution
+        clients = self._execution.running_clients
+        self._client_number = clients.running.client if clients and clients.running else 0
+
+    @property
+    def _state(self) -> EtcdState:
+        state: EtcdState = self._execution.run.state
+        return state
+
+    def _member(self) -> MemberId | None:
+        """Return the follower that this client uses, or None for the leader if that is unhealthy.
+
+        The URL stands for the whole cluster, so different clients need not get the same member.
+        """
+        group = self._state.group
+        leader = group.leader()
+        followers = [each for each in group.ids if each != leader]
+        if leader is None or not followers:
+            return None
+        node = group.node(followers[self._client_number % len(followers)])
+        return node.id if node is not None and node.leader == leader else None
+
+    def client(self) -> EtcdClient:
+        """Return the client for a request that is sent now."""
+        timeout = REQUEST_TIMEOUT_SECONDS
+        return EtcdClient(self._execution, 1, endpoint=self._member(), timeout=timeout)
+
+    def revision(self) -> int:
+        """Return the revision of the member that answers."""
+        server = self._state.server(self._answering_member())
+        return 0 if server is None else server.store.revision
+
+    def _answering_member(self) -> MemberId:
+        group = self._state.group
+        running = (each for each in group.ids if group.node(each) is not None)
+        return self._member() or group.leader() or next(running, group.ids[0])
+
+    def with_header(self, message: Message) -> Message:
+        """Add the IDs and the term to the header of a response."""
+        member = self._answering_member()
+        node = self._state.group.node(member)
+        header = {"cluster_id": str(CLUSTER_ID), "member_id": str(member)}
+        header |= message.get("header", {})
+        header["raft_term"] = str(1 if node is None else node.term)
+        return {**message, "header": header}
+
+    def call(
+        self,
+        method: str,
+        target: str,
+        contents: str,
+        send: Callable[[], Outcome[Any]],
+        send_late: Callable[[], object] | None = None,
+    ) -> Outcome[Any]:
+        """Make the call with the name of one of ``EtcdClient``'s methods."""
+        __tracebackhide__ = True
+        return self.calls.request(
+            f"etcd.{method}",
+            target,
+            contents,
+            send=send,
+            send_late=send_late,
+            timeout=(REQUEST_TIMEOUT_SECONDS, failure(TIMED_OUT)),
+        )
+
+    def answer(self, rpc: str, message: object) -> Message | Status | None:
+        """Answer one message of a method such as ``KV/Put``. None says that the connection breaks."""
+        __tracebackhide__ = True
+        if rpc not in _REQUESTS:
+            return self._describe_cluster(rpc)
+        method, kind = _REQUESTS[rpc]
+        try:
+            request = decode_request(kind, message)
+        except MalformedMessage as error:
+            status = Status("INVALID_ARGUMENT", str(error))
+            self.calls.note_answer(method, failure(status))
+            return status
+        contents = printable(request.sentence().removeprefix(f"{method} "))
+        send = partial(self._send, method, request, contents)
+        send_late = None if is_read_only(request) else partial(send, is_late=True)
+        return self.call(method, getattr(request, "key", ""), contents, send, send_late).response
+
+    def _send(
+        self, method: str, request: OwnRequest, contents: str, *, is_late: bool = False
+    ) -> Answer:
+        __tracebackhide__ = True
+        if self.requires_leader and self._state.leader() is None:
+            return failure(status_of(EtcdError(NO_LEADER)))
+        client = self.client()._late_sender() if is_late else self.client()
+        if isinstance(request, Compact):
+            reply: object = client.compact(request.revision)
+        else:
+            reply = client._reply_to(request)
+        if isinstance(reply, EtcdError):
+            outcome = failure(status_of(reply))
+        else:
+            response = self.with_header(encode_reply(reply))
+            outcome = Outcome(response, printable(describe_response(reply)), is_ok=True)
+        self.calls.note_answer(f"{method} {contents}", outcome)
+        return outcome
+
+    # The methods that do not reach the store.
+
+    def _describe_cluster(self, rpc: str) -> Message | Status | None:
+        __tracebackhide__ = True
+        answers: dict[str, tuple[str, Callable[[], Answer]]] = {
+            "Cluster/MemberList": ("member_list", self._member_list),
+            "Maintenance/Status": ("status", self._status),
+            "Auth/Authenticate": ("authenticate", self._authenticate),
+        }
+        if rpc not in answers:
+            self.refuse(rpc)
+        method, send = answers[rpc]
+        return self.call(method, "", "", send).response
+
+    def refuse(self, feature: str) -> NoReturn:
+        """End the test, because a library needs another part of etcd's API."""
+        __tracebackhide__ = True
+        advice = "etcd_url has v3's KV, Lease and Watch services, MemberList and Status"
+        self.calls.refuse(f"etcd's {feature}", advice)
+
+    def _member_list(self) -> Answer:
+        urls = [server_url()]
+        members = [
+            {"ID": str(each), "name": f"m{each}", "peerURLs": urls, "clientURLs": urls}
+            for each in self._state.group.ids
+        ]
+        return Outcome(self.with_header({"members": members}), "OK", is_ok=True)
+
+    def _status(self) -> Answer:
+        status = self.with_header({"header": {"revision": str(self.revision())}})
+        status |= {"version": VERSION, "raftTerm": status["header"]["raft_term"]}
+        if (node := self._state.group.node(self._answering_member())) is not None:
+            status["raftIndex"] = str(node.log.committed)
+        if leader := self._state.leader():
+            status["leader"] = str(leader)
+        else:
+            status["errors"] = [NO_LEADER]
+        return Outcome(status, f"leader {leader}" if leader else NO_LEADER, is_ok=True)
+
+    def _authenticate(self) -> Answer:
+        return failure(status_of(EtcdError(AUTH_NOT_ENABLED)))
+
+    def has_leader(self) -> bool:
+        """Return whether etcd is healthy."""
+        return self._state.leader() is not None
+
+
+def printable(text: str) -> str:
+    """Escape the bytes of a key or a value that a report cannot show."""
+    return "".join(each if each.isprintable() else _escaped(each) for each in text)
+
+
+def _escaped(character: str) -> str:
+    return f"\\x{ord(character) & 0xFF:02x}"

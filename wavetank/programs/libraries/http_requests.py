@@ -1,0 +1,34 @@
+"""Reads the request of a simulated connection. Each carries one, so no pool outlives a run."""
+
+from __future__ import annotations
+
+from wavetank.programs.libraries.calls import Calls
+from wavetank.programs.serve.handler import BadRequestError, IncomingRequest
+from wavetank.programs.serve.wire import RequestParser, encode_response
+
+_OTHER_PROTOCOLS = {
+    b"\x16\x03": ("TLS", "connect with http://, and without certificates"),
+    b"PRI * HTTP/2": ("HTTP/2", "use HTTP/1.1, or the package grpcio for gRPC"),
+}
+"""By their first bytes, the name of each and what to use instead."""
+
+
+def read_request(calls: Calls) -> IncomingRequest | None:
+    """Return the request, or None if the client has closed or has sent a malformed one."""
+    __tracebackhide__ = True
+    peer = calls.peer
+    parser = RequestParser()
+    while data := peer.receive():
+        for start, (protocol, advice) in _OTHER_PROTOCOLS.items():
+            if not parser.is_begun and data.startswith(start):
+                calls.refuse(protocol, advice)
+        parser.receive(data)
+        try:
+            if (request := parser.next()) is not None:
+                return request
+        except BadRequestError as error:
+            peer.send(encode_response(error.answer, keeps=False))
+            break
+        if interim := parser.word():
+            peer.send(interim)
+    return None

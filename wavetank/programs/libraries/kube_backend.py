@@ -1,0 +1,138 @@
+"""Lets the handler of ``serve`` work on the cluster of a machine's run."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Any, TypeVar
+
+from wavetank.core.runs.run import why_not_enabled
+from wavetank.invariants.deadlines.repairs import control_plane_of
+from wavetank.model.api.custom_resources import CustomResourceDefinition
+from wavetank.model.api.json_text import parse_json_object
+from wavetank.model.apiserver.rendering import HttpResponse
+from wavetank.model.cluster.clients import FAULT_RESPONSES, Call, Responded, WatchOpened
+from wavetank.model.cluster.cluster import CLIENTS_PROCESS, ControlPlane
+from wavetank.model.cluster.servers import etcd_catch_up_actions
+from wavetank.model.interface import Action, Observation
+from wavetank.stateful.clients.network import SLOW_FAILURE_SECONDS
+from wavetank.stateful.execution.execution import Execution
+
+T = TypeVar("T")
+
+TIMED_OUT = FAULT_RESPONSES["lost"]
+
+
+class RunBackend:
+    """A ``Backend`` whose requests wait up to ``timeout`` seconds for a replicated etcd."""
+
+    def __init__(self, execution: Execution[Any], timeout: float = SLOW_FAILURE_SECONDS) -> None:
+        self._execution = execution
+        self._timeout = timeout
+
+    @property
+    def plane(self) -> ControlPlane:
+        """The present state."""
+        return self._execution.plane
+
+    @property
+    def now(self) -> int:
+        """The time on the API server's clock."""
+        return self.plane.clock
+
+    def definitions(self) -> Iterable[CustomResourceDefinition]:
+        """Return the CRDs."""
+        return self.plane.objects(CustomResourceDefinition.kind)
+
+    def act(self, action: Action, kind: type[T]) -> T | None:
+        """Take an action, and return its observation of this class."""
+        __tracebackhide__ = True
+        self._execution.advance(action, as_is=True)
+        return _first(self._execution.run.observed, kind)
+
+    def call(self, call: Call) -> HttpResponse | str:
+        """Return the response to a resource request, or the name of the watch that it opens."""
+        __tracebackhide__ = True
+        execution = self._execution
+        if call.body and "/secrets" in call.path:
+            self._hide_values(call.body)
+        with execution.as_one_step():  # the user's records lack the outcome until the call returns
+            self._catch_up()
+            earlier = set(self.plane.processes[CLIENTS_PROCESS].running)
+            if (responded := self.act(call, Responded)) is not None:
+                return responded.response
+            if (opened := _first(execution.run.observed, WatchOpened)) is not None:
+                return opened.watch
+            (number,) = self.plane.processes[CLIENTS_PROCESS].running.keys() - earlier
+            return self._await_response(number)
+
+    def _hide_values(self, body: str) -> None:
+        """The cluster stores a Secret as it is written, since the library may read it back."""
+        data = parse_json_object(f'{{"body":{body}}}')
+        if data is not None:
+            self._execution.kubectl.secrets.write_over(None, data["body"], self.plane.config.objects)
+
+    def _catch_up(self) -> None:
+        """A healthy API server has seen the earlier writes by the time that a request arrives."""
+        __tracebackhide__ = True
+        server = self.plane.connections[CLIENTS_PROCESS]
+        while step := next(etcd_catch_up_actions(self.plane, server), None):
+            self._execution.advance(step, as_is=True)
+
+    def _await_response(self, number: int) -> HttpResponse:
+        """Wait until the request with this number has gone through a replicated etcd."""
+        __tracebackhide__ = True
+        from wavetank.model.assembled.full import WorkOff
+        from wavetank.model.etcd.quiescence import Replicate  # Raft is slow to import
+
+        execution = self._execution
+        pending = _PendingRequest(execution, number)
+        for step in (Replicate(), WorkOff(CLIENTS_PROCESS)):
+            if not pending.has_ended():
+                execution.advance_if_enabled(step, as_is=True)
+        execution.time.run_until(pending.has_ended, execution.time.after(self._timeout))
+        return pending.response or TIMED_OUT
+
+
+class _PendingRequest:
+    """Finds a request's response in the steps of a run, whoever takes them."""
+
+    def __init__(self, execution: Execution[Any], number: int) -> None:
+        self._execution = execution
+        self._number = number
+        self._state = execution.run.state
+        self._steps = len(execution.run.actions)
+        self._program = self._program_in(self._state)
+        self._has_ended = False
+        self.response: HttpResponse | None = None
+
+    def _program_in(self, state: Any) -> object:
+        """Return what identifies the request that has its number, or None."""
+        program = control_plane_of(state).processes[CLIENTS_PROCESS].running.get(self._number)
+        return None if program is None else program.request
+
+    def has_ended(self) -> bool:
+        """Look at the steps since the last call, and return whether the request has ended."""
+        run = self._execution.run
+        if not self._has_ended and self._program_in(run.state) is not self._program:
+            self._has_ended = True
+            self.response = self._response_in(run.actions[self._steps :])
+        self._state = run.state
+        self._steps = len(run.actions)
+        return self._has_ended
+
+    def _response_in(self, actions: Iterable[Action]) -> HttpResponse | None:
+        """A run keeps only its last observations, so this repeats the steps."""
+        model = self._execution.run.model
+        state = self._state
+        for action in actions:
+            if why_not_enabled(model, state, action) is None:
+                for _, transition in model.transitions(state, action):
+                    state = transition.state
+                    if self._program_in(state) is None:
+                        responded = _first(transition.observed, Responded)
+                        return None if responded is None else responded.response
+        return None
+
+
+def _first(observed: Iterable[Observation], kind: type[T]) -> T | None:
+    return next((each for each in observed if isinstance(each, kind)), None)

@@ -1,0 +1,110 @@
+"""Serves the Kubernetes API on a simulated connection, with the handler of ``serve``."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import Any, TypeAlias
+
+from wavetank.model.api.json_text import parse_json_object
+from wavetank.model.apiserver.authorization import request_attributes
+from wavetank.model.apiserver.rbac import AccessAttributes
+from wavetank.programs.libraries.calls import Calls, Outcome
+from wavetank.programs.libraries.http_requests import read_request
+from wavetank.programs.libraries.kube_backend import TIMED_OUT, RunBackend
+from wavetank.programs.libraries.kube_texts import (
+    describe_request,
+    describe_response,
+    describe_target,
+)
+from wavetank.programs.libraries.kube_watches import DroppedEvents, ServedWatch
+from wavetank.programs.serve.handler import (
+    UNSUPPORTED_SUBRESOURCES,
+    IncomingRequest,
+    ServerResponse,
+    WatchStream,
+    from_model_response,
+    handle_request,
+)
+from wavetank.programs.serve.wire import encode_response
+from wavetank.stateful.clients.kubectl.requests import inform_admission
+from wavetank.stateful.clients.network import SLOW_FAILURE_SECONDS
+from wavetank.stateful.execution.concurrency.peers import Peer
+from wavetank.stateful.execution.execution import Execution
+from wavetank.stateful.pass_warnings import note_gap
+
+Answer: TypeAlias = Outcome[ServerResponse | WatchStream]
+
+_INVALID_REQUEST_CODES = (400, 415, 422)
+"""These say that a request is wrong at any moment."""
+
+_NOT_IMPLEMENTED = 501
+
+
+class KubeServer:
+    """The API server of one run of a procedure."""
+
+    def __init__(self, execution: Execution[Any]) -> None:
+        self._execution = execution
+        self._dropped = DroppedEvents()
+
+    def serve(self, peer: Peer) -> None:
+        """Answer the request of a connection."""
+        __tracebackhide__ = True
+        calls = Calls(self._execution, peer)
+        if (request := read_request(calls)) is None:
+            return
+        path, _, query = request.target.partition("?")
+        access = request_attributes(request.method, path, query)
+        backend = RunBackend(self._execution)
+        send = partial(self._answer, calls, access, request)
+        send_late = partial(send, RunBackend(self._execution, timeout=0))
+        timed_out: Answer = Outcome(from_model_response(TIMED_OUT), "504 Timeout", is_ok=False)
+        outcome = calls.request(
+            f"api.{access.verb}",
+            describe_target(access),
+            describe_request(access, request),
+            send=partial(send, backend),
+            send_late=send_late if _is_write(request) else None,
+            timeout=(SLOW_FAILURE_SECONDS, timed_out),
+        )
+        match outcome.response:
+            case WatchStream() as stream:
+                ServedWatch(calls, backend, stream, self._dropped).serve(describe_target(access))
+            case ServerResponse() as response:
+                peer.send(encode_response(response, keeps=False, is_head=request.method == "HEAD"))
+            case None:
+                peer.reset()
+
+    def _answer(
+        self, calls: Calls, access: AccessAttributes, request: IncomingRequest, backend: RunBackend
+    ) -> Answer:
+        __tracebackhide__ = True
+        response = handle_request(backend, request)
+        subject = f"{access.verb} {describe_target(access)}"
+        outcome: Answer = Outcome(response, "200", is_ok=True)
+        if isinstance(response, ServerResponse):
+            if response.code == _NOT_IMPLEMENTED:
+                reason = UNSUPPORTED_SUBRESOURCES.get(access.resource.partition("/")[2])
+                calls.refuse(subject, reason or UNSUPPORTED_SUBRESOURCES["token"])
+            text = describe_response(response, is_write=_is_write(request))
+            outcome = Outcome(response, text, is_ok=response.code < 400)
+            if _is_write(request):
+                self._note_write(access, response, f"{subject}: {text}")
+        if access.resource:
+            calls.note_answer(subject, outcome)
+        return outcome
+
+    def _note_write(self, access: AccessAttributes, response: ServerResponse, text: str) -> None:
+        """Let admission see the write. Warn of a kind of write that is invalid in every run."""
+        __tracebackhide__ = True
+        key = f"library: {access.verb} {access.resource}"
+        if response.code in _INVALID_REQUEST_CODES:
+            note_gap(self._execution.gaps, key, f"a library's request was always rejected: {text}")
+        elif response.code < 400:
+            note_gap(self._execution.gaps, key, "")
+            written = parse_json_object(response.content.decode()) or {}
+            inform_admission(self._execution, written.get("kind", ""))
+
+
+def _is_write(request: IncomingRequest) -> bool:
+    return request.method not in ("GET", "HEAD")
