@@ -1,0 +1,122 @@
+"""What reading ``api_url``, ``kubeconfig`` or ``etcd_url`` does to a test."""
+
+import os
+import socket
+import sys
+from pathlib import Path
+from urllib.parse import urlsplit
+
+import pytest
+from hypothesis.stateful import rule
+
+from tests.programs.libraries.machines import CONFIG_MAPS, Etcd, Kube, request
+from tests.stateful.apps import run_test
+from tests.stateful.concurrency import machines
+from tests.stateful.concurrency.machines import failure_of, summary_of
+from wavetank.core.errors import BadInput
+from wavetank.stateful import procedure
+from wavetank.stateful.pass_warnings import NothingTested, WeakPassWarning
+
+pytestmark = pytest.mark.slow
+
+
+def test_nothing_listens_on_the_port_and_nothing_else_can():
+    urls = []
+    summary_of(lambda self: (urls.append(self.etcd_url), self.put("a", "1")), Etcd)
+    url = urlsplit(urls[0])
+    assert url.hostname == "127.0.0.1" and url.port not in (2379, 6443)
+    with pytest.raises(ConnectionRefusedError):
+        socket.create_connection((url.hostname, url.port))
+    with socket.socket() as other, pytest.raises(OSError, match="in use"):
+        other.bind((url.hostname, url.port))
+
+
+def test_the_default_kubeconfig_is_the_tests_only_during_the_procedure(monkeypatch):
+    def read(self):
+        assert os.environ["KUBECONFIG"] == self.kubeconfig
+        assert self.api_url in Path(self.kubeconfig).read_text()
+        assert "http_proxy" not in os.environ
+        self.send("GET", CONFIG_MAPS)
+
+    monkeypatch.setenv("KUBECONFIG", "another")
+    monkeypatch.setenv("http_proxy", "another")
+    summary_of(read, Kube)
+    assert os.environ["KUBECONFIG"] == os.environ["http_proxy"] == "another"
+
+
+def test_a_read_in_a_helper_selects_the_model_too():
+    def list_config_maps(machine):
+        assert request(machine.api_url, "GET", CONFIG_MAPS)[0] == 404
+
+    trace = failure_of(list_config_maps, machines.Kube)
+    assert trace.model == "served" and "200 == 404" in "".join(trace.evidence)
+
+
+class Mixin:
+    api_url = "of a mixin"
+
+
+class WithOwnAttributes(machines.Kube, Mixin):
+    def __init__(self):
+        super().__init__()
+        self.kubeconfig = "assigned"
+
+    @procedure
+    def go(self):
+        assert (self.api_url, self.kubeconfig) == ("of a mixin", "assigned")
+        assert self.state.clock < 1000
+        self.run_for(1)
+
+
+def test_an_own_attribute_wins_and_leaves_the_model_as_it_is():
+    assert "go" in run_test(WithOwnAttributes)
+
+
+@pytest.mark.parametrize(
+    ("body", "cause"),
+    [
+        (lambda self: self.api_url and self.run_for(1), "no request reached self.api_url"),
+        (lambda self: self.send("GET", "/version") and self.run_for(1), "no request reached"),
+        (lambda self: self.write("1"), "was accepted: patch configmaps/a: 404 NotFound"),
+    ],
+)
+def test_a_test_without_an_accepted_request_is_undecided(body, cause):
+    with pytest.raises(NothingTested, match=cause):
+        summary_of(body, Kube)
+
+
+def test_a_write_that_is_always_invalid_gets_a_warning():
+    def write(self):
+        self.send("GET", CONFIG_MAPS)
+        self.send("POST", CONFIG_MAPS, {"metadata": {"name": "Not a name"}})
+
+    with pytest.warns(WeakPassWarning, match="always rejected: create configmaps: 422"):
+        summary_of(write, Kube)
+
+
+@pytest.mark.parametrize(
+    ("base", "body", "feature"),
+    [
+        (Etcd, lambda self: self.post("lock/lock"), "etcd's /v3/lock/lock"),
+        (Kube, lambda self: self.send("GET", "/api/v1/namespaces/a/pods/b/log"), "pods/b/log in a"),
+    ],
+)
+def test_what_is_not_simulated_is_refused_by_name(base, body, feature):
+    with pytest.raises(BadInput, match=rf"\.py:\d+: .*{feature} is not simulated"):
+        summary_of(body, base)
+
+
+def test_a_request_outside_a_procedure_is_refused():
+    class InRule(Kube):
+        @rule()
+        def read(self):
+            self.send("GET", CONFIG_MAPS)
+
+    with pytest.raises(BadInput, match=r"machines.py:\d+: .* only from a @procedure"):
+        run_test(InRule)
+
+
+def test_the_error_without_h11_names_the_extra(monkeypatch):
+    monkeypatch.setitem(sys.modules, "h11", None)
+    with pytest.raises(BadInput, match=r"pip install 'wavetank\[libraries\]'"):
+        summary_of(lambda self: self.put("a", "1"), Etcd)

@@ -1,0 +1,177 @@
+"""Unmodified clients of etcd, at ``etcd_url``."""
+
+import asyncio
+import time
+from contextlib import suppress
+from functools import partial
+
+import aetcd
+import etcd3gw
+import grpc
+import pytest
+from aetcd import rpc
+
+from tests.programs.libraries.machines import Etcd
+from tests.stateful.concurrency.machines import brief, failure_of, interruptions, summary_of
+
+pytestmark = pytest.mark.slow
+
+
+def deposit(etcd):
+    etcd.put("balance", str(int(etcd.get("balance")[0]) + 10))
+
+
+def in_with_statement(etcd):
+    with etcd.lock("account", ttl=5):
+        deposit(etcd)
+
+
+def after_acquiring(etcd):
+    lock = etcd.lock("account", ttl=5)
+    while not lock.acquire():
+        time.sleep(2)
+    deposit(etcd)
+    lock.release()
+
+
+def two_deposits(work, **options):
+    def go(self):
+        def worker():
+            work(etcd3gw.client(host="127.0.0.1", port=self.port, timeout=3))
+
+        self.etcd_client().put("balance", "0")
+        self.concurrently(worker, worker, **options)
+        assert self.value("balance") == "20"
+
+    return go
+
+
+def test_the_with_statement_of_etcd3gw_goes_on_without_the_lock():
+    calls = brief(failure_of(two_deposits(in_with_statement, pause=0), Etcd), "Calls")
+    assert "etcd.put(balance=10) -> OK at revision" in calls
+
+
+def test_its_lock_excludes_unless_a_pause_outlasts_the_lease():
+    assert "schedules" in summary_of(two_deposits(after_acquiring, pause=0), Etcd)
+    assert "pause" in interruptions(failure_of(two_deposits(after_acquiring), Etcd))
+
+
+def two_jobs(seconds):
+    def go(self):
+        holders = []
+
+        async def job():
+            async with aetcd.Client("127.0.0.1", self.port) as etcd, etcd.lock(b"job", ttl=60):
+                holders.append(etcd)
+                assert len(holders) == 1
+                await asyncio.sleep(seconds)
+                holders.remove(etcd)
+
+        self.concurrently(lambda: asyncio.run(job()), lambda: asyncio.run(job()), pause=0)
+
+    return go
+
+
+def test_the_lock_of_aetcd_waits_on_a_watch_but_only_for_ten_seconds():
+    assert "schedules" in summary_of(two_jobs(1), Etcd)
+    assert "etcd.watch(job" in brief(failure_of(two_jobs(15), Etcd), "Calls")
+
+
+def test_a_serializable_read_can_miss_the_write_of_another_client_but_not_its_own():
+    def read_after_write(self, *, is_own):
+        def writer():
+            self.put("a", "1")
+            written.append(True)
+            if is_own:
+                assert self.get("a", serializable=True) == "1"
+
+        def reader():
+            if written and not is_own:
+                assert self.get("a", serializable=True) == "1"
+
+        written = []
+        self.concurrently(writer, reader, pause=0)
+
+    assert "complete" in summary_of(lambda self: read_after_write(self, is_own=True), Etcd)
+    trace = failure_of(lambda self: read_after_write(self, is_own=False), Etcd)
+    assert interruptions(trace) == ["lagging follower"]
+
+
+def test_a_put_that_has_failed_can_arrive_after_the_next_one():
+    def write_twice(self):
+        for value in "12":
+            while True:
+                with suppress(OSError):
+                    if self.put("a", value) == 200:
+                        break
+        reply = self.etcd_client().get("a")
+        assert not reply or reply.kvs[0].value == "2"
+
+    trace = failure_of(write_twice, Etcd, lost_replies=True)
+    assert interruptions(trace) == ["lost request", "late write"]
+
+
+def test_a_call_of_grpc_fails_as_a_real_one_does():
+    seen = set()
+
+    def put(self):
+        stub = rpc.KVStub(grpc.insecure_channel(f"localhost:{self.port}"))
+        for timeout in (None, 3):
+            began = time.monotonic()
+            try:
+                stub.Put(rpc.PutRequest(key=b"a"), timeout)
+            except grpc.RpcError as error:
+                seen.add((error.code().name, error.details(), round(time.monotonic() - began)))
+
+    summary_of(put, Etcd, lost_replies=True)
+    assert seen == {
+        ("UNAVAILABLE", "Socket closed", 1),
+        ("UNAVAILABLE", "etcdserver: request timed out", 7),
+        ("DEADLINE_EXCEEDED", "Deadline Exceeded", 3),
+    }
+
+
+def watch_a(machine):
+    """Return the responses of a watch, from a generator that needs a thread."""
+    request = rpc.WatchRequest(create_request=rpc.WatchCreateRequest(key=b"a", start_revision=1))
+    stub = rpc.WatchStub(grpc.insecure_channel(f"127.0.0.1:{machine.port}"))
+    return stub.Watch(each for each in [request])
+
+
+def test_a_watch_can_break():
+    def follow(self):
+        responses = watch_a(self)
+        with suppress(grpc.RpcError):
+            next(responses)
+        if responses.is_active() and self.etcd_client().put("a", "1"):
+            next(responses)
+
+    trace = failure_of(follow, Etcd, lost_replies=True)
+    assert interruptions(trace) == ["broken watch"]
+
+
+def test_the_events_of_a_watch_wait_while_its_client_is_cut_off():
+    delays = set()
+
+    def reader(self):
+        began = time.monotonic()
+        next(each for each in watch_a(self) if each.events)
+        delays.add(round(time.monotonic() - began))
+
+    def follow(self):
+        self.etcd_client().put("a", "1")
+        self.concurrently(partial(reader, self), pause=0, cut_off=10)
+
+    summary_of(follow, Etcd)
+    assert (min(delays), max(delays)) == (0, 10)
+
+
+def test_a_request_meets_the_faults_of_its_machine():
+    class Crashing(Etcd):
+        faults = {"crash": 2}
+
+    def write(self):
+        assert self.put("a", "1") == 200
+        assert self.put("a", "2") == 200
+
+    assert "failed: etcdserver: request timed out" in brief(failure_of(write, Crashing), "Calls")
