@@ -5,9 +5,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Coroutine, Sequence
 from functools import partial
-from inspect import iscoroutinefunction, isgeneratorfunction, signature
+from inspect import isasyncgenfunction, isgeneratorfunction, signature
 from types import FrameType
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
@@ -111,9 +111,10 @@ def wait_for_convergence(execution: Execution[Any], max_rounds: int) -> bool:
 
 def run_concurrently(
     machine: ModelMachine[Any],
-    functions: Sequence[Callable[[], T]],
+    functions: Sequence[Callable[[], T | Coroutine[Any, Any, T]]],
     pause: float | None,
     cut_off: float,
+    stop_after: float | None,
 ) -> list[T]:
     """Run functions as the clients of the present procedure, and return their results."""
     __tracebackhide__ = True
@@ -126,9 +127,11 @@ def run_concurrently(
         _require_plain_function("concurrently", each)
     limit = None if pause is None else rounded_up(validate_seconds("concurrently: pause", pause))
     longest_cut_off = rounded_up(validate_seconds("concurrently: cut_off", cut_off))
+    if stop_after is not None:
+        stop_after = rounded_up(validate_seconds("concurrently: stop_after", stop_after))
     if is_plain_test(machine):
         warn_if_test_passes(machine, "a plain test tries only one schedule of concurrently")
-    options = ClientOptions(limit, is_result_used(users_frame()), longest_cut_off)
+    options = ClientOptions(limit, is_result_used(users_frame()), longest_cut_off, stop_after)
     return cast("list[T]", rule_run.run_clients(functions, options))
 
 
@@ -137,7 +140,7 @@ def start_in_background(
 ) -> BackgroundTask:
     """Start a task of the client whose turn it is."""
     clients = execution.running_clients
-    if clients is None:
+    if clients is None or not clients.present.client:
         raise BadInput("in_background: call it in a function that concurrently runs")
     _require_plain_function("in_background", function)
     return clients.start(function)
@@ -146,7 +149,7 @@ def start_in_background(
 def _wait_for(execution: Execution[Any], is_met: Callable[[], bool], deadline: float) -> bool:
     """Wait for a user's condition, and call it here, so that a report sees its queries."""
     __tracebackhide__ = True
-    if execution.running_clients is not None:
+    if execution.waiting_clients is not None:
         return execution.time.run_until(is_met, deadline, is_users=True)
     step = execution.time.stepper(deadline, is_users=True)
     while not is_met():
@@ -169,9 +172,9 @@ def validate_seconds(method: str, seconds: float) -> float:
 
 
 def _require_plain_function(method: str, function: object) -> None:
-    if not callable(function) or iscoroutinefunction(function) or isgeneratorfunction(function):
+    if not callable(function) or isasyncgenfunction(function) or isgeneratorfunction(function):
         raise BadInput(
-            f"{method}: expected a function without yield or async, such as self.work or "
+            f"{method}: expected a function without yield, such as self.work or "
             f"partial(self.work, 1), found {function!r:.60}"
         )
     try:

@@ -28,6 +28,11 @@ def machine_of(body, base=Etcd, **options):
     return Clients
 
 
+def once(body, base=Etcd, **options):
+    """Return the result of a procedure in its first schedule."""
+    return machine_of(body, base, **options)().go()
+
+
 def failure_of(body, base=Etcd, **options):
     return counterexample(machine_of(body, base, **options))
 

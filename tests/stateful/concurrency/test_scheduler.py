@@ -1,10 +1,8 @@
 """Client code runs as people write it. Plain tests show the schedule without an interruption."""
 
 import os
-import queue
 import random
 import sys
-import threading
 import time
 import uuid
 from functools import partial
@@ -21,6 +19,7 @@ from tests.stateful.concurrency.machines import (
     config_map,
     failure_of,
     machine_of,
+    once,
     summary_of,
 )
 from wavetank.core.errors import BadInput
@@ -30,11 +29,6 @@ from wavetank.stateful import RaftMachine, procedure
 from wavetank.stateful.execution.concurrency import blocking
 
 pytestmark = pytest.mark.slow
-
-
-def once(body, base=Etcd, **options):
-    """Return the result of a procedure in its first schedule."""
-    return machine_of(body, base, **options)().go()
 
 
 def test_results_are_in_the_order_of_the_arguments():
@@ -255,38 +249,17 @@ def test_a_long_loop_that_ends_is_no_deadlock():
     assert once(go) == 20
 
 
-def wait_on_event():
-    threading.Event().wait(2)
-
-
-def wait_on_queue():
-    queue.Queue().get()
-
-
-def start_thread():
-    threading.Thread(target=print).start()
-
-
-def wait_on_pipe():
-    os.read(os.pipe()[0], 1)
-
-
-@pytest.mark.parametrize("block", [wait_on_event, wait_on_queue, start_thread, wait_on_pipe])
-def test_blocking_is_an_error_that_names_the_line(block, monkeypatch):
-    def go(self):
-        def client():
-            try:
-                block()
-            except Exception:
-                return
-
-        self.concurrently(client)
+def test_a_real_wait_is_an_error_that_names_the_line(monkeypatch):
+    def client():
+        try:
+            os.read(os.pipe()[0], 1)
+        except Exception:
+            return
 
     monkeypatch.setattr(blocking, "MAX_BLOCKED_SECONDS", blocking.TICK_SECONDS)
-    line = block.__code__.co_firstlineno + 1
-    with pytest.raises(BadInput, match=f"test_scheduler.py:{line}: a client "):
-        summary_of(go)
-    assert not threading.Event().wait(0.001)
+    line = client.__code__.co_firstlineno + 2
+    with pytest.raises(BadInput, match=f"test_scheduler.py:{line}: a client blocks in real time"):
+        summary_of(lambda self: self.concurrently(client))
 
 
 def test_an_invariant_waits_until_a_client_has_seen_its_result():
@@ -341,19 +314,21 @@ def test_without_faults_an_election_fails_no_call():
     assert etcd.put("a", "2").is_unknown
 
 
-async def coroutine():
-    pass
+def generator():
+    yield
 
 
 @pytest.mark.parametrize(
     ("call", "message"),
     [
-        (lambda self: self.concurrently(None), "expected a function without yield or async"),
-        (lambda self: self.concurrently(coroutine), "expected a function without yield or async"),
+        (lambda self: self.concurrently(None), "expected a function without yield"),
+        (lambda self: self.concurrently(generator), "expected a function without yield"),
         (lambda self: self.concurrently(self.value), "'key'; pass it with functools.partial"),
         (lambda self: self.concurrently(pause=-1), "pause: expected seconds, 0 or more"),
         (lambda self: self.concurrently(cut_off=-1), "cut_off: expected seconds, 0 or more"),
         (lambda self: self.concurrently(cut_off=True), "cut_off: expected seconds, 0 or more"),
+        (lambda self: self.concurrently(stop_after=-1), "stop_after: expected seconds, 0 or more"),
+        (lambda self: self.allow_connections("db"), 'allow_connections: expected "host:port"'),
         (lambda self: self.concurrently(self.concurrently), "in one of its clients, use in_back"),
         (lambda self: self.in_background(print), "in a function that concurrently runs"),
     ],

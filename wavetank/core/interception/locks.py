@@ -7,28 +7,20 @@ semaphores and queues are all built on locks.
 
 from __future__ import annotations
 
+import sys
 import threading
 from _thread import LockType, RLock
 from collections.abc import Callable
-from typing import Any, NamedTuple, Protocol
+from typing import Any, NamedTuple
 from weakref import WeakKeyDictionary
 
 from wavetank.core.interception.patches import Patches
+from wavetank.core.interception.simulator import Threads
 
 acquire_really = LockType.acquire
 """Acquires a ``Lock`` without the scheduler."""
 
 _CONDITION_METHODS = ("acquire", "release", "_is_owned", "_release_save", "_acquire_restore")
-
-
-class Threads(Protocol):
-    """The scheduler of the simulated threads."""
-
-    def current_thread(self) -> object | None:
-        """Return the simulated thread of the caller, or None if a real thread calls."""
-
-    def wait(self, is_ready: Callable[[], object], timeout: float | None = None) -> bool:
-        """Let others run until ``is_ready()`` or the timeout. Return whether it is ready."""
 
 
 class _Hold(NamedTuple):
@@ -49,8 +41,11 @@ def patch_locks(patches: Patches, threads: Threads) -> None:
 def _wait_for_lock(
     threads: Threads, is_free: Callable[[], bool], blocking: bool, timeout: float
 ) -> bool:
+    """Return whether the real lock is to be acquired now."""
     __tracebackhide__ = True
-    return is_free() or (blocking and threads.wait(is_free, None if timeout < 0 else timeout))
+    if is_free() or not threads.controls(sys._getframe(2)):
+        return True
+    return blocking and threads.wait(is_free, None if timeout < 0 else timeout)
 
 
 def _patch_lock(patches: Patches, threads: Threads) -> None:

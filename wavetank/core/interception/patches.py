@@ -48,6 +48,24 @@ class _Binding(ctypes.Structure):
     _fields_ = (("definition", ctypes.c_void_p), ("receiver", ctypes.c_void_p))
 
 
+class _Type(ctypes.Structure):
+    """``PyTypeObject``, with two of its slots. Every field before them takes one word."""
+
+    _fields_ = (
+        ("_before_init", ctypes.c_void_p * 37),
+        ("init", ctypes.c_void_p),
+        ("_before_vectorcall", ctypes.c_void_p * 12),
+        ("vectorcall", ctypes.c_void_p),
+    )
+
+
+class _Initialized:
+    """Its slot ``init`` has the C function that looks up ``__init__``, and calls it."""
+
+    def __init__(self) -> None:
+        pass
+
+
 class _Receiver(ModuleType):
     """The ``self`` of a redirected function. As a module, it keeps the function's name."""
 
@@ -86,6 +104,15 @@ class Patches(ExitStack):
         for name, value in values.items():
             self.callback(partial(_assign, owner, name, vars(owner).get(name, _ABSENT)))
             _assign(owner, name, value)
+
+    def set_initializer(self, owner: type, initialize: Callable[..., None]) -> None:
+        """Replace the ``__init__`` of a built-in type."""
+        self.set(owner, __init__=initialize)
+        slots = _Type.from_address(id(owner))
+        self.callback(setattr, slots, "init", slots.init)
+        self.callback(setattr, slots, "vectorcall", slots.vectorcall)
+        slots.init = _Type.from_address(id(_Initialized)).init
+        slots.vectorcall = None
 
     def redirect(self, function: BuiltInFunction, replacement: Callable[..., Any]) -> None:
         """Replace a built-in function under all its names."""

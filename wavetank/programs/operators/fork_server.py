@@ -18,6 +18,7 @@ from shutil import rmtree
 from time import sleep
 from typing import Any
 
+from wavetank.core import interception
 from wavetank.core.errors import BadInput
 from wavetank.core.platforms import require_posix
 from wavetank.core.processes.forking import fork_child
@@ -44,7 +45,7 @@ Time in which it computes, or waits for a CPU or a disk, does not count.
 """
 
 _SAMPLE_INTERVAL_S = 0.1
-_SANDBOX_DIR = str(Path(__file__).with_name("sandbox"))
+_SANDBOX_DIRS = (str(Path(__file__).with_name("sandbox")), *interception.__path__)
 
 MAX_OUTPUT_BYTES = 64 * 1024
 """How much of the end of the operator's output is kept for each run."""
@@ -173,7 +174,7 @@ class ForkServer:
                 dump = "\n".join(self.take_output())
                 break
         for file, line in re.findall(r'first\):\s+File "(.+?)", line (\d+)', dump):
-            if not file.startswith(_SANDBOX_DIR):
+            if not file.startswith(_SANDBOX_DIRS):
                 short = file.rpartition(f"-packages{os.sep}")[2]
                 return f" at {short.removeprefix(f'{Path.cwd()}{os.sep}')}:{line}"
         return ""

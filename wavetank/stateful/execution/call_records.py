@@ -66,6 +66,11 @@ class CallRecord:
         return f"{self.name.removesuffix(')')}{separator}{', '.join(self.arguments)})"
 
     @property
+    def client_name(self) -> str:
+        """A text such as ``client 1``."""
+        return f"client {self.client}" if self.client else "the procedure"
+
+    @property
     def is_interruption(self) -> bool:
         """Whether it is no call."""
         return self.interrupted is not None
@@ -73,7 +78,7 @@ class CallRecord:
     def describe_interruption(self) -> str:
         """Return a sentence such as ``client 1 is overtaken before etcd.put on line 12``."""
         injection = self.injected[0]
-        event = injection.describe_event(f"client {self.client}")
+        event = injection.describe_event(self.client_name)
         if injection.event is Interruption.TURN:
             return event
         return f"{event} {injection.describe_moment()} {self.method_and_line()}"

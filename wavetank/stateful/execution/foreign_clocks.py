@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import sys
 import time
-from _thread import get_ident
 from collections.abc import Callable
 from contextlib import ExitStack
 from typing import TYPE_CHECKING, Any, NoReturn, Self
@@ -19,6 +18,7 @@ from wavetank.core.interception.clocks import (
     is_frozen_by_freezegun,
     is_replaced,
 )
+from wavetank.core.interception.thread_state import real_thread_id
 from wavetank.stateful.runtime.callers import NotSimulated, is_called_by_user, users_line
 
 if TYPE_CHECKING:
@@ -35,7 +35,7 @@ class ForeignClockGuard(ExitStack):
         self._reads = 0
         self._wrappers: list[object] = []
         self._travels = 0
-        self._thread = get_ident()
+        self._thread = real_thread_id()
 
     def __enter__(self) -> Self:
         self._travels = len(sys.modules["time_machine"].traveller_stack)  # the last is wavetank's
@@ -67,7 +67,8 @@ class ForeignClockGuard(ExitStack):
                 is_driven = self._clock.now >= began + arguments[0]
             else:
                 is_driven = self._reads > reads or result in (began, self._clock.clock)
-            if not is_driven and get_ident() == self._thread and is_called_by_user(caller):
+            is_own = real_thread_id() == self._thread
+            if not is_driven and is_own and is_called_by_user(caller):
                 self._stop(
                     NotSimulated(
                         f"{users_line(caller)}the procedure uses a clock that {culprit} controls, "

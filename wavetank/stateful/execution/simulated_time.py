@@ -167,7 +167,7 @@ class SimulatedTime:
     def run_for(self, seconds: float) -> None:
         """Wait for that many seconds."""
         __tracebackhide__ = True
-        if seconds and (clients := self._execution.running_clients) is not None:
+        if seconds and (clients := self._execution.waiting_clients) is not None:
             clients.wait(None, self.after(seconds), is_users=False)
         else:
             self.step_until(lambda: False, self.after(seconds))
@@ -188,7 +188,7 @@ class SimulatedTime:
         A client lets the others run meanwhile. A condition that ``is_users`` sees every state.
         """
         __tracebackhide__ = True
-        clients = self._execution.running_clients
+        clients = self._execution.waiting_clients
         if clients is None or deadline <= self.now or self._execution.checks.is_checking:
             return self.step_until(condition, deadline, is_users=is_users)
         return self.step_until(condition, self.now, is_users=is_users) or clients.wait(

@@ -6,7 +6,6 @@ wavetank, pytest, Hypothesis and other threads keep the real clock.
 from __future__ import annotations
 
 import time
-from _thread import get_ident
 from collections.abc import Iterator
 from contextlib import contextmanager
 from importlib import import_module
@@ -16,10 +15,11 @@ from typing import TYPE_CHECKING, Any
 
 from wavetank.core.interception.clocks import patch_clocks, real_sleep
 from wavetank.core.interception.patches import Patches
+from wavetank.core.interception.thread_state import real_thread_id
 from wavetank.core.servers.real_programs import is_serving
 from wavetank.stateful.execution.endless_loops import LoopDetector
 from wavetank.stateful.options.rule_options import RuleOptions
-from wavetank.stateful.runtime.callers import is_called_by_user
+from wavetank.stateful.runtime.callers import is_called_by_user, package_of
 
 if TYPE_CHECKING:
     from wavetank.stateful.execution.execution import Execution
@@ -35,6 +35,9 @@ FRACTION_OF_SECOND = 2**-9
 
 MONOTONIC_ORIGIN = 100_000
 """What ``time.monotonic`` adds to the simulation's clock. Code often takes 0 for "long ago"."""
+
+_WAITING_MODULES = ("multiprocessing", "threading", "queue", "asyncio", "concurrent", "socket")
+"""These measure how long they have waited, which only a procedure does in simulated time."""
 
 _STEP_TAKERS = ("wavetank.model.", "wavetank.core.runs.", "wavetank.stateful.execution.simulated")
 
@@ -60,6 +63,12 @@ class UserClock:
         """Whether it has a simulation, and no real program needs the time to do its work."""
         return bool(self._executions) and not (self.is_plain_test and is_serving())
 
+    @property
+    def is_in_procedure(self) -> bool:
+        """Whether a procedure's own code is running."""
+        rule_run = self._executions[-1].rule_run
+        return rule_run is not None and rule_run.is_procedure and rule_run.is_in_own_code
+
     def wall(self, caller: FrameType) -> float:
         """Return the date in seconds."""
         __tracebackhide__ = True
@@ -76,7 +85,7 @@ class UserClock:
         __tracebackhide__ = True
         now = max(each.time.now for each in self._executions)
         rule_run = self._executions[-1].rule_run
-        if rule_run is not None and rule_run.is_procedure and rule_run.is_in_own_code:
+        if rule_run is not None and self.is_in_procedure:
             rule_run.note_clock_read(caller)
         elif now != self._last_reading:
             self._last_reading = now
@@ -111,10 +120,11 @@ _patches = Patches()
 
 
 def _clock_for(caller: FrameType) -> UserClock | None:
-    clocks = _clocks.get(get_ident())
-    if clocks and is_called_by_user(caller) and clocks[-1].is_simulated:
-        return clocks[-1]
-    return None
+    clocks = _clocks.get(real_thread_id())
+    if not (clocks and is_called_by_user(caller) and clocks[-1].is_simulated):
+        return None
+    waits_really = package_of(caller) in _WAITING_MODULES and not clocks[-1].is_in_procedure
+    return None if waits_really else clocks[-1]
 
 
 @contextmanager
@@ -123,7 +133,7 @@ def simulated_clocks(*, is_plain_test: bool = False) -> Iterator[UserClock]:
 
     If the test has travelled to a date with time-machine, the clock begins there.
     """
-    thread = get_ident()
+    thread = real_thread_id()
     if _clocks:
         first_date = next(iter(_clocks.values()))[-1].first_date
     else:
@@ -152,5 +162,5 @@ def clock_of(execution: Execution[Any]) -> Iterator[UserClock]:
 
 def note_new_execution(execution: Execution[Any]) -> None:
     """Let the test's clock follow a machine from its construction on."""
-    if clocks := _clocks.get(get_ident()):
+    if clocks := _clocks.get(real_thread_id()):
         clocks[-1].follow(execution)

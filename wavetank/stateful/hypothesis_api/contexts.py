@@ -10,8 +10,9 @@ from typing import Any, TypeVar
 
 from hypothesis import HealthCheck, Phase, control, given, settings
 from hypothesis import strategies as st
-from hypothesis._settings import local_settings
+from hypothesis._settings import default_variable, local_settings
 from hypothesis.control import current_build_context, currently_in_test_context
+from hypothesis.reporting import reporter
 
 from wavetank.stateful.hypothesis_api.overhead import (
     skip_wavetank_constant_scan,
@@ -57,6 +58,18 @@ def outside_hypothesis_test() -> AbstractContextManager[object]:
     """Let the block start a Hypothesis test, although one is running."""
     context = getattr(control, "_current_build_context", None)
     return nullcontext() if context is None else context.with_value(None)
+
+
+def present_hypothesis_test() -> Callable[[], None]:
+    """Return what makes the running test, which is thread-local, that of another thread too."""
+    variables = (control._current_build_context, reporter, default_variable)
+    values: list[tuple[Any, object]] = [(each, each.value) for each in variables]
+
+    def enter() -> None:
+        for variable, value in values:
+            variable.value = value
+
+    return enter
 
 
 def hypothesis_test_function() -> Any:

@@ -391,7 +391,7 @@ class ScheduleSearch:
         spans = instances[0]._wavetank.spans
         log = next((each.log for each in spans if each.entry == script.entries[-1]), None)
         self._work += RUN_COST + self._step_cost * (small_steps_checked() - steps)
-        self._work += CALL_COST * len(log.records) if log else 0
+        self._work += CALL_COST * len(log.records) + log.library_work if log else 0
         return failure, log
 
     def _with_shortest(

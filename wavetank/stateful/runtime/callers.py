@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import sys
 from functools import cache
 from pathlib import Path
@@ -12,10 +13,11 @@ from wavetank.core.errors import BadInput
 
 _FRAMEWORKS = frozenset(("wavetank", "hypothesis", "_pytest", "pluggy", "bdb", "_pydevd_bundle"))
 
-_WAITING_IN_REAL_TIME = frozenset(
-    ("subprocess", "multiprocessing", "threading", "queue", "asyncio", "concurrent", "socket")
-)
-"""These modules measure how long the operating system has made them wait."""
+_GO_BETWEENS = ("wavetank.core.interception.", "_pytest.raises")
+"""These modules act for their callers."""
+
+_STANDARD_LIBRARY = str(Path(os.__file__).parent) + os.sep
+_WAVETANK = str(Path(__file__).parents[2]) + os.sep
 
 
 class NotSimulated(BadInput):
@@ -26,19 +28,31 @@ def is_called_by_user(caller: FrameType) -> bool:
     """Return whether the frame is the user's code, or a library that the user's code has called.
 
     A module of wavetank that calls the user's functions, which may be those of a library, says so
-    with the variable ``CALLS_USERS_FUNCTIONS``.
+    with the variable ``CALLS_USERS_FUNCTIONS``. ``subprocess`` waits for a real process.
     """
-    if package_of(caller) in _WAITING_IN_REAL_TIME:
-        return False
     frame: FrameType | None = caller
     while frame is not None:
-        package = package_of(frame)
-        if package in _FRAMEWORKS:
+        module = str(frame.f_globals.get("__name__"))
+        package = module.partition(".")[0]
+        if package == "subprocess":
+            return False
+        if package in _FRAMEWORKS and not module.startswith(_GO_BETWEENS):
             return "CALLS_USERS_FUNCTIONS" in frame.f_globals
-        if package not in sys.stdlib_module_names and not _is_installed(frame.f_code.co_filename):
+        if is_users_file(frame.f_code.co_filename):
             return True
         frame = frame.f_back
     return False
+
+
+def is_importing(caller: FrameType) -> bool:
+    """Return whether the frame runs as a part of an import."""
+    return any(frame.f_code.co_name == "_find_and_load" for frame, _ in walk_stack(caller))
+
+
+def is_program_module(name: str) -> bool:
+    """Return whether a module is the user's or a library's, and no part of the test's tools."""
+    package = name.partition(".")[0]
+    return package not in _FRAMEWORKS and package not in sys.stdlib_module_names
 
 
 def package_of(frame: FrameType) -> str:
@@ -47,8 +61,10 @@ def package_of(frame: FrameType) -> str:
 
 
 @cache
-def _is_installed(file: str) -> bool:
-    return "site-packages" in file or "dist-packages" in file or file.startswith("<")
+def is_users_file(file: str) -> bool:
+    """Return whether a source file is neither installed, nor Python's own, nor wavetank's."""
+    is_installed = "site-packages" in file or "dist-packages" in file
+    return not (is_installed or file.startswith(("<", _STANDARD_LIBRARY, _WAVETANK)))
 
 
 def users_line(caller: FrameType) -> str:
@@ -61,5 +77,5 @@ def users_line(caller: FrameType) -> str:
         for frame, _ in walk_stack(caller)
         if package_of(frame) not in _FRAMEWORKS | sys.stdlib_module_names
     ]
-    frame = min(frames, key=lambda each: _is_installed(each.f_code.co_filename), default=None)
+    frame = max(frames, key=lambda each: is_users_file(each.f_code.co_filename), default=None)
     return "" if frame is None else f"{Path(frame.f_code.co_filename).name}:{frame.f_lineno}: "

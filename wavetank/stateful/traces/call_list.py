@@ -126,7 +126,7 @@ def _position(call: CallRecord, file: str) -> str:
         str(each.number) if each.file == file else f"{Path(each.file).name}:{each.number}"
         for each in call.site
     )
-    client = f"{name_of_client(call)}, " if call.client else ""
+    client = f"{name_of_client(call)}, " if call.client or call.is_background else ""
     return f"{client}line {' > '.join(lines)}" if call.site else ""
 
 

@@ -69,7 +69,7 @@ def _explain(log: RuleLog) -> Iterator[str]:
 
 def name_of_client(call: CallRecord) -> str:
     """Return a text such as ``client 1 (deposit)``."""
-    return f"client {call.client} ({call.function})"
+    return f"{call.client_name} ({call.function})" if call.function else call.client_name
 
 
 def _describe_moment(mark: CallRecord, earlier: Sequence[CallRecord]) -> str:

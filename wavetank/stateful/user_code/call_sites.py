@@ -11,6 +11,7 @@ from typing import NamedTuple, TypeAlias
 from wavetank.core.secrets.secret_texts import hide_in_message
 from wavetank.core.traces.places import RESTART_CALL, Injection, Interruption, When
 from wavetank.invariants.plurals import format_count
+from wavetank.stateful.runtime.callers import is_users_file
 
 _WAITS = ("run_for(", "run_until(", "converge(", "wait(", "hosts.wait_until_", "time.sleep(")
 """How the names of the calls that only wait begin."""
@@ -39,7 +40,11 @@ class SourceLine(NamedTuple):
 
     def __str__(self) -> str:
         text = linecache.getline(self.file, self.number).strip()
-        return f"{Path(self.file).name}:{self.number}: {hide_in_message(text)}"
+        return f"{self.position()}: {hide_in_message(text)}"
+
+    def position(self) -> str:
+        """Return a text such as ``test_lock.py:12``."""
+        return f"{Path(self.file).name}:{self.number}"
 
 
 CallSite: TypeAlias = tuple[SourceLine, ...]
@@ -52,8 +57,9 @@ def call_site(caller: FrameType, rule: CodeType | None) -> CallSite:
 
 
 def site_of(stack: tuple[SourceLine, ...]) -> CallSite:
-    """Return the first and the last of the lines that lead to a call."""
-    return tuple(dict.fromkeys((stack[0], stack[-1])))
+    """Return the first and the last of the user's lines that lead to a call."""
+    own = [each for each in stack if is_users_file(each.file)] or stack
+    return tuple(dict.fromkeys((own[0], own[-1])))
 
 
 def call_stack(caller: FrameType, rule: CodeType | None) -> tuple[SourceLine, ...]:

@@ -1,6 +1,6 @@
 """Cuts the operator's process off from the network. It reaches only the API server and mocks.
 
-There are three guards. ``socket`` is replaced, so that clients get in-memory connections or
+There are three guards. ``socket`` is patched, so that clients get in-memory connections or
 ordinary errors. An audit hook stops Python code that bypasses it, and child processes. On Linux, a
 seccomp filter also stops C extensions, and the programs that they start.
 """
@@ -9,31 +9,23 @@ from __future__ import annotations
 
 import ctypes
 import os
-import select
 import socket
 import struct
 import sys
 from errno import EACCES, ECONNREFUSED
-from ipaddress import IPv4Address, ip_address
 from typing import Any
-from weakref import WeakValueDictionary
 
+from wavetank.core.interception.host_names import HostNames, format_address, known_address
+from wavetank.core.interception.patches import Patches
+from wavetank.core.interception.sockets import Sockets, attach
 from wavetank.programs.operators.sandbox.libraries import is_importing_library
+from wavetank.programs.operators.sandbox.scheduler import HOST as HOST
+from wavetank.programs.operators.sandbox.scheduler import PORT as PORT
 from wavetank.programs.operators.sandbox.scheduler import Connection, Scheduler
-
-HOST, PORT = "127.0.0.1", 6443
-"""The cluster's address. No real socket is involved, whatever listens there."""
 
 _SERVICE_NAMES = tuple(f"kubernetes.default{end}" for end in ("", ".svc", ".svc.cluster.local"))
 _SERVICE_ADDRESS = "198.18.0.0"
 """What the names of the API server's Service resolve to."""
-
-_FIRST_MOCK_ADDRESS = IPv4Address("198.18.0.1")
-"""Host names resolve to addresses from here on, which are reserved for tests."""
-
-_host_names: dict[str, str] = {}
-_sockets: WeakValueDictionary[int, Any] = WeakValueDictionary()
-"""The sockets that are connected or listen, by descriptor."""
 
 _SOCKET_AUDIT_EVENTS = {
     "socket.connect": "connect to",
@@ -61,46 +53,65 @@ def _network_blocked_error(attempt: str, code: int = ECONNREFUSED) -> OSError:
     return OSError(code, f"cannot {attempt}: only the simulated API server is reachable")
 
 
-def _format_address(address: Any) -> str:
-    return ":".join(map(str, address[:2])) if isinstance(address, tuple) else str(address)
+class _OperatorNetwork:
+    """Leads to the API server and the mocks."""
+
+    def __init__(self, scheduler: Scheduler) -> None:
+        self._scheduler = scheduler
+        self._mock_names = HostNames()
+
+    def resolve(self, name: str) -> str:
+        if name in _SERVICE_NAMES:
+            return _SERVICE_ADDRESS
+        if address := known_address(name):
+            return address
+        if self._scheduler.has_mocks:
+            return self._mock_names.address_of(name)
+        self._scheduler.report_refusal(f"resolve {name}")
+        message = f"cannot resolve {name!r}: the simulator resolves only localhost"
+        raise socket.gaierror(socket.EAI_NONAME, message)
+
+    def connect(self, address: Any) -> Connection:
+        scheduler = self._scheduler
+        host, port = address[:2] if isinstance(address, tuple) else (address, None)
+        try:
+            require_cluster_address(host, port)
+        except OSError:
+            if scheduler.has_mocks and port is not None:
+                return scheduler.connect((self._mock_names.name_of(str(host)), int(port)))
+            scheduler.report_refusal(f"connect to {format_address(address)}")
+            raise
+        return scheduler.connect()
+
+    def note_real_connection(self, address: Any) -> None:
+        """There is none."""
+
+    def check_destination(self, address: Any) -> None:
+        """The audit hook refuses a datagram."""
+
+    def start_tls(self) -> None:
+        if not self._scheduler.skips_tls:
+            raise OSError(ECONNREFUSED, "the simulator supports only plain HTTP")
 
 
-def open_simulated_connection(scheduler: Scheduler, address: Any) -> Connection:
-    """Open a connection if ``address`` may be the cluster's or a mock's, or report and raise."""
-    try:
-        require_cluster_address(*(address[:2] if isinstance(address, tuple) else (address, None)))
-    except OSError:
-        if scheduler.has_mocks and isinstance(address, tuple):
-            host = str(address[0])
-            return scheduler.connect((_host_names.get(host, host), int(address[1])))
-        scheduler.report_refusal(f"connect to {_format_address(address)}")
-        raise
-    return scheduler.connect()
-
-
-def simulated_poll_events(descriptor: int) -> int | None:
-    """Return the poll events of a simulated socket, or None for any other descriptor."""
-    sock = _sockets.get(descriptor)
-    if sock is None or sock.fileno() != descriptor:
-        return None
-    if sock.connection is None:
-        return 0
-    is_readable = sock.connection.received or sock.connection.has_ended
-    return select.POLLOUT | (select.POLLIN if is_readable else 0)
-
-
-def install_network(scheduler: Scheduler) -> None:
+def install_network(patches: Patches, scheduler: Scheduler) -> Sockets:
     """Patch this process and its future forks. This cannot be undone."""
-    _install_resolver(scheduler)
-    vars(socket)["socket"] = _build_simulated_socket_class(scheduler)
+    patches.set(
+        socket.socket,
+        bind=lambda sock, address: None,
+        listen=lambda sock, backlog=0: attach(sock, Connection(scheduler, 0)),  # no client comes
+        send=_write,
+        sendall=_write,
+        selected_alpn_protocol=lambda sock: None,  # it stands in for a TLS socket
+    )
+    sockets = Sockets(scheduler, _OperatorNetwork(scheduler))
+    sockets.patch(patches)
 
     def audit(event: str, arguments: tuple[Any, ...]) -> None:
         if not event.startswith(("socket.", "os.", "subprocess.")):
             return
         if event in _SOCKET_AUDIT_EVENTS or event == "socket.sendmsg":
-            attempt = (
-                f"{_SOCKET_AUDIT_EVENTS.get(event, 'send to')} {_format_address(arguments[1])}"
-            )
+            attempt = f"{_SOCKET_AUDIT_EVENTS.get(event, 'send to')} {format_address(arguments[1])}"
         elif event.removeprefix("socket.") in _RESOLVER_AUDIT_EVENTS:
             attempt = f"resolve {arguments[0]}"
         elif event in _PROCESS_AUDIT_EVENTS:
@@ -115,109 +126,12 @@ def install_network(scheduler: Scheduler) -> None:
 
     sys.addaudithook(audit)
     install_seccomp_filter()
+    return sockets
 
 
-def _install_resolver(scheduler: Scheduler) -> None:
-    own_name = socket.gethostname()
-
-    def resolve(host: Any) -> str:
-        name = host.decode() if isinstance(host, bytes) else host
-        if name in (None, "", "localhost", own_name):
-            return HOST
-        if name in _SERVICE_NAMES:
-            return _SERVICE_ADDRESS
-        try:
-            return str(ip_address(name))
-        except ValueError:
-            if scheduler.has_mocks:
-                known = (address for address, each in _host_names.items() if each == name)
-                address = next(known, str(_FIRST_MOCK_ADDRESS + len(_host_names)))
-                _host_names[address] = name
-                return address
-            scheduler.report_refusal(f"resolve {name}")
-            message = f"cannot resolve {name!r}: the simulator resolves only localhost"
-            raise socket.gaierror(socket.EAI_NONAME, message) from None
-
-    def getaddrinfo(
-        host: Any, port: Any, family: int = 0, type: int = 0, proto: int = 0, *_: Any, **__: Any
-    ) -> list[Any]:
-        address = resolve(host)
-        family = socket.AF_INET6 if ":" in address else socket.AF_INET
-        return [(family, type or socket.SOCK_STREAM, proto, "", (address, int(port or 0)))]
-
-    vars(socket).update(
-        getaddrinfo=getaddrinfo,
-        gethostbyname=resolve,
-        gethostbyname_ex=lambda host: (host, [], [resolve(host)]),
-        gethostbyaddr=lambda host: (host, [], [resolve(host)]),
-    )
-
-
-def _build_simulated_socket_class(scheduler: Scheduler) -> type[socket.socket]:
-    class SimulatedSocket(socket.socket):
-        """A socket whose descriptor is never used. It may listen, but no client ever comes."""
-
-        connection: Connection | None = None
-
-        def connect(self, address: Any) -> None:
-            self.connection = open_simulated_connection(scheduler, address)
-            _sockets[self.fileno()] = self
-
-        def getpeername(self) -> Any:
-            return super().getpeername() if self.connection is None else (HOST, PORT)
-
-        def selected_alpn_protocol(self) -> None:
-            """Stand in for a TLS socket."""
-
-        def connect_ex(self, address: Any) -> int:
-            try:
-                self.connect(address)
-            except ConnectionRefusedError:
-                return ECONNREFUSED
-            return 0
-
-        def bind(self, address: Any) -> None:
-            pass
-
-        def listen(self, backlog: int = 0) -> None:
-            _sockets[self.fileno()] = self
-
-        def accept(self) -> Any:
-            scheduler.wait(lambda: False, self.gettimeout())
-            raise BlockingIOError if self.gettimeout() == 0 else TimeoutError("timed out")
-
-        def send(self, data: Any, flags: int = 0) -> int:
-            if self.connection is None:
-                return os.write(self.fileno(), data)  # one end of a socket pair
-            self.connection.send(bytes(data))
-            return len(data)
-
-        def sendall(self, data: Any, flags: int = 0) -> None:
-            self.send(data)
-
-        def recv(self, size: int, flags: int = 0) -> bytes:
-            if (connection := self.connection) is None:
-                return super().recv(size, flags)
-            if not connection.received and not scheduler.wait(
-                lambda: connection.received or connection.has_ended, self.gettimeout()
-            ):
-                raise BlockingIOError if self.gettimeout() == 0 else TimeoutError("timed out")
-            return connection.read(size)
-
-        def recv_into(self, buffer: Any, nbytes: int = 0, flags: int = 0) -> int:
-            data = self.recv(nbytes or len(buffer), flags)
-            buffer[: len(data)] = data
-            return len(data)
-
-        def shutdown(self, how: int) -> None:
-            if self.connection is not None and how != socket.SHUT_WR:
-                self.connection.close()
-
-        def _real_close(self, *_: Any) -> None:
-            self.shutdown(socket.SHUT_RDWR)
-            super()._real_close()  # type: ignore[misc]
-
-    return SimulatedSocket
+def _write(sock: socket.socket, data: Any, *_: int) -> int:
+    """Send to the other end of a socket pair, with a system call that the filter allows."""
+    return os.write(sock.fileno(), data)
 
 
 def install_seccomp_filter() -> bool:

@@ -17,11 +17,17 @@ from collections import Counter
 from collections.abc import Callable
 from itertools import count
 from math import inf
+from types import FrameType
 from typing import Any, NoReturn
 
+from wavetank.core.interception.connections import BufferedConnection
+from wavetank.core.interception.host_names import LOOPBACK
 from wavetank.core.interception.locks import acquire_really
+from wavetank.core.interception.threads import start_really
 from wavetank.programs.operators.sandbox.channel import PipeChannel
-from wavetank.programs.operators.sandbox.connection import BufferedConnection
+
+HOST, PORT = LOOPBACK, 6443
+"""The cluster's address. No real socket is involved, whatever listens there."""
 
 MAX_BUSY_ITERATIONS = 200_000
 """Maximum number of waits without time advancing. More than this counts as a busy loop."""
@@ -69,7 +75,7 @@ class Connection(BufferedConnection):
     """The operator's end of a connection, whose bytes travel in the scheduler's reports."""
 
     def __init__(self, scheduler: Scheduler, number: int) -> None:
-        super().__init__()
+        super().__init__((HOST, PORT))
         self._scheduler, self._number = scheduler, number
 
     def send(self, data: bytes) -> None:
@@ -90,6 +96,9 @@ class Scheduler:
     - ``has_mocks``: whether the simulator, which knows the mocks, decides on other addresses.
     - ``skips_tls``: whether HTTPS works, because its connections carry plain HTTP.
     """
+
+    shortest_poll = 0.001
+    """A loop of polls must let time pass."""
 
     def __init__(self, channel: PipeChannel) -> None:
         self.now = 0.0
@@ -126,6 +135,36 @@ class Scheduler:
         """Return the identifier of the calling thread. All threads are simulated."""
         return get_ident()
 
+    def controls(self, caller: FrameType) -> bool:
+        """Return True: all code of this process is simulated."""
+        return True
+
+    def monotonic(self) -> float:
+        """Return the time of an event loop."""
+        return self.now
+
+    def note_task(self, task: object) -> None:
+        """Ignore a new task of asyncio."""
+
+    def start_thread(self, thread: Any, on_end: Callable[[], object]) -> None:
+        """Start a real thread that runs only in its turns, the first of which is next."""
+        self.require_started()
+        run = thread._bootstrap_inner
+        waiter = WaitingThread(lambda: True)
+        waiter.extra_turns = NEW_THREAD_TURNS
+        self._waiters.insert(0, waiter)
+
+        def run_in_turn() -> None:
+            acquire_really(waiter.gate)
+            try:
+                run()
+            finally:
+                on_end()
+                self.hand_over()
+
+        thread._bootstrap_inner = run_in_turn
+        start_really(thread)
+
     def wait(self, is_ready: Callable[[], object], timeout: float | None = None) -> bool:
         """Let others run until ``is_ready()`` or the timeout. Return whether it is ready."""
         self.require_started()
@@ -142,13 +181,6 @@ class Scheduler:
     def enqueue(self, waiter: WaitingThread) -> WaitingThread:
         """Add a thread to those that wait for their turn."""
         self._waiters.append(waiter)
-        return waiter
-
-    def enqueue_new(self) -> WaitingThread:
-        """Add a thread that is about to start, ahead of all others."""
-        waiter = WaitingThread(lambda: True)
-        waiter.extra_turns = NEW_THREAD_TURNS
-        self._waiters.insert(0, waiter)
         return waiter
 
     def hand_over(self) -> None:

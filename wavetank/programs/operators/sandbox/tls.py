@@ -27,15 +27,11 @@ class _PlaintextSSLObject:
 def install_plaintext_tls(scheduler: Scheduler) -> None:
     """Patch this process. Nothing changes in a run without mocks and without a token."""
     context: Any = ssl.SSLContext
-    real_socket, real_bio = context.wrap_socket, context.wrap_bio
-
-    def wrap_socket(self: Any, sock: Any, *args: Any, **options: Any) -> Any:
-        is_simulated = scheduler.skips_tls and getattr(sock, "connection", None) is not None
-        return sock if is_simulated else real_socket(self, sock, *args, **options)
+    real_bio = context.wrap_bio
 
     def wrap_bio(self: Any, incoming: Any, outgoing: Any, *args: Any, **options: Any) -> Any:
         if scheduler.skips_tls:
             return _PlaintextSSLObject(incoming, outgoing)
         return real_bio(self, incoming, outgoing, *args, **options)
 
-    context.wrap_socket, context.wrap_bio = wrap_socket, wrap_bio
+    context.wrap_bio = wrap_bio

@@ -37,7 +37,6 @@ class Pauses:
         self._owners: dict[int, int] = {}
         self._endangered: dict[Absence, list[LiveLease]] = {}
         self.active: list[Absence] = []
-        log.pause_limits.add(limit)
 
     def _active_by(self, event: Interruption) -> list[Absence]:
         return [each for each in self.active if each.event is event]

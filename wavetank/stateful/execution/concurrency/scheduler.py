@@ -1,4 +1,4 @@
-"""Runs the tasks of one call of ``concurrently``, one at a time.
+"""Runs the tasks of one run of a procedure, one at a time: clients, threads and connections.
 
 A task runs until it waits or returns, and then the first one in the queue that can, unless a *turn*
 of another is planned. Time passes only while none can. An *interruption* falls at a *switch point*,
@@ -6,11 +6,15 @@ just before or after a call, a read or a wait. A *switch* lets all other tasks g
 *pause* also holds the whole client back while time passes. A client that is *cut off* goes on, but
 its requests are held up (``clients/network.py``). The number of interruptions bounds the search,
 and turns are free, as in context bounding (Musuvathi and Qadeer, PLDI 2007).
+
+The procedure is a task too. It has no greenlet of its own, and runs the others while it waits.
 """
 
 from __future__ import annotations
 
 import sys
+import threading
+from asyncio import CancelledError
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, nullcontext
@@ -18,25 +22,38 @@ from math import inf
 from types import FrameType
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from wavetank.core.interception.clocks import real_sleep
+from wavetank.core.interception.thread_state import ThreadState
 from wavetank.core.traces.places import Injection, Interruption, Place, When
 from wavetank.model.evolve import evolve
 from wavetank.stateful.execution.call_records import CallRecord
 from wavetank.stateful.execution.concurrency.blocking import BlockingGuard
 from wavetank.stateful.execution.concurrency.client_log import Choice, ClientLog, SwitchPoint
+from wavetank.stateful.execution.concurrency.hand_overs import successor_of, wake_blocked
 from wavetank.stateful.execution.concurrency.leases import live_leases
+from wavetank.stateful.execution.concurrency.origins import Origin
 from wavetank.stateful.execution.concurrency.pauses import Pauses
-from wavetank.stateful.execution.concurrency.stalls import SpinDetector, StallDetector
-from wavetank.stateful.execution.concurrency.tasks import Task, Wait, counters_in
+from wavetank.stateful.execution.concurrency.stalls import (
+    MAX_QUIET_SECONDS,
+    SpinDetector,
+    StallDetector,
+)
+from wavetank.stateful.execution.concurrency.tasks import Task, TaskKind, Wait, counters_in
 from wavetank.stateful.execution.endless_loops import is_in_while_loop
 from wavetank.stateful.execution.scripts import is_test_failure
-from wavetank.stateful.user_code.call_sites import STATE_READ, method_of
+from wavetank.stateful.execution.unwinding import Unwind
+from wavetank.stateful.user_code.call_sites import STATE_READ, SourceLine, method_of
 
 if TYPE_CHECKING:
+    from wavetank.stateful.execution.concurrency.runtime import Runtime
     from wavetank.stateful.execution.execution import Execution
     from wavetank.stateful.execution.rule_run import RuleRun
 
 MAX_POLLED_SECONDS = 600
 """For this long, a condition of the user's is evaluated each second, and not only after steps."""
+
+REAL_THREAD_PAUSES = (0.001, 0.01, 0.1, 0.4, 0.5)
+"""The real seconds for which real threads may still end what looks like a deadlock."""
 
 _RENEWAL = "etcd.lease_keep_alive"
 
@@ -47,11 +64,13 @@ class ClientOptions(NamedTuple):
     - ``pause``: the longest pause, or None for the default.
     - ``uses_results``: the procedure can tell which of two equal functions has returned what.
     - ``cut_off``: the longest time for which a client is cut off.
+    - ``stop_after``: the time after which the clients are ended.
     """
 
-    pause: float | None
-    uses_results: bool
+    pause: float | None = 0
+    uses_results: bool = True
     cut_off: float = 0
+    stop_after: float | None = None
 
 
 class BackgroundTask:
@@ -67,64 +86,198 @@ class BackgroundTask:
 
 
 class Scheduler:
-    """``running`` is the task whose turn it is, or None between two turns.
+    """``running`` is the task whose turn it is. It is None between turns, and in the procedure.
 
-    ``is_abandoned`` says that the run has failed, and that the remaining tasks are being unwound.
-    ``origin`` has the lines that lead to the call of ``concurrently``.
+    - ``is_abandoned``: the remaining tasks are being unwound, and can make no call.
+    - ``is_scheduling``: the procedure waits for the others.
+    - ``runs_clients``: it does so in ``concurrently``.
     """
 
     def __init__(
-        self, execution: Execution[Any], rule_run: RuleRun, log: ClientLog, options: ClientOptions
+        self, execution: Execution[Any], rule_run: RuleRun, runtime: Runtime, runner: FrameType
     ) -> None:
         self._execution = execution
         self._rule_run = rule_run
-        self._log = log
-        self._options = options
-        self._own_call = rule_run.log.records[-1]
+        self._runtime = runtime
+        self._log = rule_run.log.clients or ClientLog()
+        self._options = ClientOptions()
+        self._stop_at = inf
+        line = (SourceLine(runner.f_code.co_filename, runner.f_lineno),)
+        kind = TaskKind.PROCEDURE
+        self._procedure = Task(kind, kind.value, 0, lambda: None, Origin(line, line, ""))
+        self._procedure.stand_for_caller(runner)
         self._queue: list[Task] = []
-        self._keeps_turn: Task | None = None
+        self._dormant: list[Task] = []
+        self._successor: Task | None = None
+        self._looking: Task | None = None
         self._switched_from: Task | None = None
         self._calls: dict[Task, CallRecord] = {}
         self._numbers: Counter[str] = Counter()
+        self._call_numbers: Counter[Task] = Counter()
         self._spins = SpinDetector()
         self._stalls = StallDetector(execution.time.now)
-        self.pauses = Pauses(execution, log, options.pause)
-        self.origin = self._own_call.stack
+        self._guard = BlockingGuard(self._position_in_own_code, rule_run.stop)
+        self.pauses = Pauses(execution, self._log, 0)
         self.running: Task | None = None
         self.is_abandoned = False
+        self.is_scheduling = False
+        self.runs_clients = False
 
-    def run(self, functions: Sequence[Callable[[], object]]) -> list[object]:
+    @property
+    def present(self) -> Task:
+        """The running task, or the procedure."""
+        return self.running or self._procedure
+
+    @property
+    def is_busy(self) -> bool:
+        """Whether the code that runs is not the procedure's own."""
+        return self.is_scheduling or self.running is not None
+
+    @property
+    def takes_waits(self) -> bool:
+        """Whether the caller is a task that must let others run while it waits."""
+        return self.running is not None or (bool(self._queue) and not self.is_scheduling)
+
+    def run(
+        self, functions: Sequence[Callable[[], object]], options: ClientOptions
+    ) -> list[object]:
         """Return the results of the functions. The first exception of any task is raised here."""
         __tracebackhide__ = True
-        execution = self._execution
-        began = execution.time.now
-        for function in functions:
-            number = self._log.add_client()
-            self._queue.append(Task(f"client {number}", number, function, is_background=False))
-        clients = tuple(self._queue)
-        raft = execution.time.raft_schedule
-        guard = BlockingGuard(self._position_in_own_code, self._rule_run.stop)
-        with nullcontext() if raft is None else raft.skipping_idle_ticks(), guard.watching():
-            try:
-                while self._queue:
-                    self._take_turn(self._next())
-            finally:
-                self.pauses.end_all()
-                self._abandon()
-        self._log.note_duration(execution.time.now - began)
+        time = self._execution.time
+        began = time.now
+        self._show_log()
+        self._log.pause_limits.add(options.pause)
+        self._options = options
+        self._stop_at = inf if options.stop_after is None else began + options.stop_after
+        self.pauses = Pauses(self._execution, self._log, options.pause)
+        self._stalls.note_progress(began)
+        clients = [self._add_client(each) for each in functions]
+        self.runs_clients = True
+        try:
+            with self._scheduling():
+                while any(each in self._queue for each in clients) and (task := self._next()):
+                    self._take_turn(task)
+        finally:
+            self.pauses.end_all()
+            self.abandon(lambda task: task.client != 0 and not task.is_shared)
+            self.runs_clients = False
+            self._options = ClientOptions()
+            self._stop_at = inf
+        self._log.note_duration(time.now - began)
         return [each.result for each in clients]
+
+    def _show_log(self) -> None:
+        """From now on, the run has several tasks that can race."""
+        self._rule_run.log.clients = self._log
+
+    def _add_client(self, function: Callable[[], object]) -> Task:
+        number = self._log.add_client()
+        lines = self._rule_run.log.records[-1].stack
+        thread = ThreadState(self._runtime.thread_states)
+        origin = Origin(lines, lines, "")
+        task = Task(TaskKind.CLIENT, f"client {number}", number, function, origin, thread)
+        self._queue.append(task)
+        return task
+
+    @contextmanager
+    def _scheduling(self) -> Iterator[None]:
+        raft = self._execution.time.raft_schedule
+        self.is_scheduling = True
+        try:
+            with raft.skipping_idle_ticks() if raft else nullcontext(), self._guard.watching():
+                yield
+        finally:
+            self.is_scheduling = False
+
+    def _run_others(self, wait: Wait | None) -> None:
+        """Suspend the procedure. A library around its wait must not catch the others' errors."""
+        __tracebackhide__ = True
+        procedure = self._procedure
+        procedure.wait = wait
+        if procedure not in self._queue:
+            self._queue.append(procedure)
+        try:
+            with self._scheduling():
+                self._note_end_of_turn(procedure)
+                while (task := self._next()) is not procedure:
+                    assert task is not None
+                    self._take_turn(task)
+        except BaseException as error:
+            if isinstance(error, Unwind):
+                raise
+            self._rule_run.stop(error)
+        finally:
+            procedure.note_resumed()
+            self._queue.remove(procedure)
 
     def _take_turn(self, task: Task) -> None:
         __tracebackhide__ = True
         self._resume(task)
-        if task.has_ended and not task.is_background:
-            self._stalls.note_progress(self._execution.time.now)
-            while others := [each for each in self._queue if each.client == task.client]:
-                self._end(others[0])
         self._rule_run.raise_if_stopped()
+        self._note_end_of_turn(task)
         checks = self._execution.checks
-        if not checks.is_paused or checks.awaits_only_calls:
+        if self._successor not in (None, task) and (task.sender or task.is_librarys_thread):
+            checks.note_user_code()  # the client has yet to see the response
+        elif not checks.is_paused or checks.awaits_only_calls:
             self._execution.check_external_steps()
+
+    def _note_end_of_turn(self, task: Task) -> None:
+        __tracebackhide__ = True
+        self._stalls.note_turn(task)
+        self._wake_blocked(task)
+        self._end_finished_clients()
+        is_blocked = task.has_ended or (task.wait is not None and task.wait.is_local)
+        hands_over = task.kind is TaskKind.CONNECTION or (
+            is_blocked and task.kind is not TaskKind.BACKGROUND
+        )
+        if hands_over and self._successor is None and not task.is_overtaken:
+            others = [each for each in self._ready() if each is not task]
+            self._successor = successor_of(task, others)
+
+    def _wake_blocked(self, waker: Task) -> None:
+        for task in wake_blocked(waker, (*self._queue, *self._dormant)):
+            if task in self._dormant:
+                self._dormant.remove(task)
+                self._queue.append(task)
+
+    def _end_finished_clients(self) -> None:
+        """Like a process, a client that has returned lasts as long as its non-daemon threads."""
+        __tracebackhide__ = True
+        for client in [e for e in self._queue if e.kind is TaskKind.CLIENT and e.has_ended]:
+            if not self._has_busy_threads(client.client):
+                self._queue.remove(client)
+                self._stalls.note_progress(self._execution.time.now)
+                self._end_tasks_of(client.client)
+
+    def _has_busy_threads(self, client: int) -> bool:
+        """An idle worker of a pool does not count."""
+        now = self._execution.time.now
+        own = [each for each in self._queue if each.client == client]
+        busy = [each.principal for each in own if each.is_due(now) or each.is_overtaken]
+        threads = (e for e in own if e.kind is TaskKind.THREAD and e.thread is not None)
+        return any(
+            each in busy or not each.is_librarys_thread
+            for each in threads
+            if each.thread and not each.thread.thread.daemon
+        )
+
+    def _end_tasks_of(self, client: int) -> None:
+        """A library's idle thread may be in a module's pool, which the next client uses too."""
+        __tracebackhide__ = True
+        while tasks := [e for e in self._queue if e.client == client and not e.is_shared]:
+            task = min(tasks, key=lambda each: each.kind is not TaskKind.CONNECTION)
+            wait = task.wait
+            if wait and wait.is_local and not wait.evaluate() and task.is_librarys_thread:
+                self._queue.remove(task)
+                self._dormant.append(task)
+            else:
+                self._end(task)
+
+    def wait_for_threads(self) -> None:
+        """Let the procedure, which has returned, outlast its own non-daemon threads."""
+        __tracebackhide__ = True
+        while self._has_busy_threads(0):
+            self._suspend(Wait(inf, lambda: not self._has_busy_threads(0), is_local=True))
 
     def _resume(self, task: Task) -> None:
         __tracebackhide__ = True
@@ -135,7 +288,7 @@ class Scheduler:
                 task.resume()
         finally:
             self.running = outer
-            if task.has_ended:
+            if task.has_ended and task.is_background:
                 self._queue.remove(task)
 
     def _end(self, task: Task) -> None:
@@ -147,15 +300,30 @@ class Scheduler:
             task.unwind(sys._getframe())
         self._resume(task)
 
-    def _abandon(self) -> None:
-        """Leave no task suspended. What they raise now is only a consequence of the failure."""
+    def abandon(self, is_chosen: Callable[[Task], bool] | None = None) -> None:
+        """End these tasks, or all, as if their processes were killed. Ignore what they raise."""
+        if is_chosen is None:
+            self._queue += self._dormant
+            self._dormant.clear()
         self.is_abandoned = True
-        while self._queue:
-            try:
-                self._end(self._queue[0])
-            except BaseException as error:
-                if not isinstance(error, Exception) and not is_test_failure(error):
-                    raise
+        try:
+            while task := next(filter(is_chosen, self._queue), None):
+                self._end_silently(task)
+        finally:
+            self.is_abandoned = False
+
+    def _end_silently(self, task: Task) -> None:
+        try:
+            self._end(task)
+        except BaseException as error:
+            is_consequence = isinstance(
+                error, Exception | BaseExceptionGroup | Unwind | CancelledError
+            )
+            if not is_consequence and not is_test_failure(error):
+                raise
+        finally:
+            if task in self._queue:
+                self._queue.remove(task)
 
     @contextmanager
     def _handing_over(self) -> Iterator[None]:
@@ -166,46 +334,87 @@ class Scheduler:
     def _position_in_own_code(self) -> int | None:
         task = self.running
         is_own = task is not None and task.is_current and self._rule_run.is_in_own_code
-        return len(self._rule_run.log.records) if is_own else None
+        log = self._rule_run.log
+        return len(log.records) + log.library_work if is_own else None
 
     # Who runs next.
 
-    def _next(self) -> Task:
-        """Return the task whose turn it is. Let time pass until there is one."""
+    def _next(self) -> Task | None:
+        """Return the task whose turn it is, or None at ``stop_after``. Let time pass until then."""
         __tracebackhide__ = True
-        execution = self._execution
-        while True:
+        time = self._execution.time
+        successor = self._successor
+        self._successor = None
+        while time.now < self._stop_at:
             self.pauses.end_due()
-            if self._conditions():
-                execution.time.step_until(self._have_all_woken, execution.time.now)
+            is_handed_over = successor is not None and successor is not self._looking
+            if self._conditions() and not is_handed_over:
+                time.step_until(self._have_all_woken, time.now)
             if ready := self._ready():
+                if successor in ready:
+                    self._switched_from = None
+                    return successor
                 return self._choose(ready)
-            if (stop := self._next_stop()) == inf:
-                self._stop_in_deadlock()
-            execution.time.step_until(self._has_one_woken, stop)
+            self._let_time_pass()
+        return None
+
+    def _let_time_pass(self) -> None:
+        """Take steps until a task can go on. End a run in which no client would ever finish."""
+        __tracebackhide__ = True
+        time = self._execution.time
+        stop = self._next_stop()
+        if self._is_open_ended() and self._stalls.is_blocked_forever(self._clients(), time.now):
+            self._stop_in_deadlock()
+        if stop < inf:
+            time.step_until(self._has_one_woken, stop)
+            return
+        lease = max((each.seconds for each in live_leases(self._execution)), default=0)
+        limit = time.now + MAX_QUIET_SECONDS + lease
+        has_woken = self._conditions() and time.step_until(self._has_one_woken, limit)
+        if not (has_woken or self._is_woken_by_real_thread()):
+            self._stop_in_deadlock()
+
+    def _is_open_ended(self) -> bool:
+        """Return whether nothing but the clients themselves ends the wait for them."""
+        is_open = not (self.pauses.active or self._rule_run.has_deadline or self._stop_at < inf)
+        if not is_open:
+            self._rule_run.check_deadline()
+            self._stalls.note_progress(self._execution.time.now)
+        return is_open
+
+    def _is_woken_by_real_thread(self) -> bool:
+        """A thread that was started before the procedure may hold what a task waits for."""
+        for seconds in REAL_THREAD_PAUSES:
+            self._wake_blocked(self._procedure)
+            if self._ready() or len(sys._current_frames()) == 1:
+                break
+            real_sleep(seconds)
+        return bool(self._ready())
+
+    def _clients(self) -> list[Task]:
+        """Return the clients that have not finished, or the procedure while it waits."""
+        return sorted((e for e in self._queue if not e.is_background), key=lambda e: e.client)
 
     def _stop_in_deadlock(self) -> None:
-        """End a run in which each task waits for another."""
         __tracebackhide__ = True
-        clients = sorted((e for e in self._queue if not e.is_background), key=lambda e: e.client)
-        waits = (f"{each.name} blocks forever{each.describe_line()}" for each in clients)
-        raise AssertionError(f"it never finishes: {', and '.join(waits)}")
+        tasks = self._clients()
+        ended = [each.client for each in tasks if each.has_ended]
+        tasks += (e for e in self._queue if e.kind is TaskKind.THREAD and e.client in ended)
+        waits = (f"{e.name} blocks forever at {e.describe_line()}" for e in tasks if e.wait)
+        advice = "; if it is meant to, pass stop_after= to concurrently" * (self._next_stop() < inf)
+        raise AssertionError(f"it never finishes: {', and '.join(waits)}{advice}")
 
     def _choose(self, ready: list[Task]) -> Task:
         """Return the task whose turn is planned. Or else return the first, and list the others."""
-        kept = self._keeps_turn
         candidates = [each for each in ready if each is not self._switched_from] or ready
-        self._keeps_turn = None
         self._switched_from = None
-        if kept in ready:
-            return kept
         first = min(candidates, key=lambda each: each.is_overtaken)
         if len(candidates) == 1:
             return first
         choice = Choice(self._log.count_choice(), first.name, self._rivals(first, candidates))
         for task in candidates:
             if self._rule_run.is_planned(turn := choice.turn_of(task.name)):
-                self._rule_run.record_interruption(turn, turn, self._own_call)
+                self._rule_run.record_turn(turn, self._procedure.origin_at(sys._getframe()))
                 return task
         self._log.choices.append(choice)
         return first
@@ -220,15 +429,17 @@ class Scheduler:
         return tuple(each.name for each in distinct[1:])
 
     def _unpaused(self) -> list[Task]:
-        return [each for each in self._queue if not self.pauses.is_paused(each.client)]
+        tasks = (each for each in self._queue if not each.has_ended)
+        return [each for each in tasks if not self.pauses.is_paused(each.client)]
 
     def _ready(self) -> list[Task]:
         now = self._execution.time.now
         return [each for each in self._unpaused() if each.is_due(now)]
 
     def _conditions(self) -> list[Wait]:
+        """Return the waits that a step of the model can end."""
         waits = filter(None, (each.wait for each in self._unpaused()))
-        return [each for each in waits if each.condition is not None and not each.is_met]
+        return [e for e in waits if e.condition is not None and not (e.is_met or e.is_local)]
 
     def _has_one_woken(self) -> bool:
         return any([each.evaluate() for each in self._conditions()])  # noqa: C419
@@ -242,35 +453,52 @@ class Scheduler:
         stops += (each.end for each in self.pauses.active)
         if any(each.polled_until > next_second for each in self._conditions()):
             stops.append(next_second)
-        return min(stops)
+        return min((*stops, self._stop_at))
 
     def _move_to_end(self, task: Task) -> None:
-        self._queue.remove(task)
+        if task in self._queue:
+            self._queue.remove(task)
         self._queue.append(task)
 
     # What the running task does.
 
-    @property
-    def _task(self) -> Task:
-        assert self.running is not None
-        return self.running
+    def add(
+        self, kind: TaskKind, function: Callable[[], object], thread: ThreadState | None = None
+    ) -> Task:
+        """Add a task to the running client, ahead of the other clients."""
+        parent = self.present
+        owner = f"client {parent.client}" if parent.client else self._procedure.name
+        self._numbers[key := f"{kind.value} of {owner}"] += 1
+        name = f"{kind.value} {self._numbers[key]} of {owner}"
+        own = [n for n, each in enumerate(self._queue, 1) if each.client == parent.client]
+        if kind is TaskKind.THREAD or any(self._queue[n - 1].wait is None for n in own):
+            self._show_log()
+        task = Task(kind, name, parent.client, function, parent.origin, thread)
+        self._queue.insert(max(own, default=0), task)
+        return task
 
     def start(self, function: Callable[[], object]) -> BackgroundTask:
         """Add a background function to the running client. It runs next."""
-        client = self._task.client
-        self._numbers[f"tasks of {client}"] += 1
-        name = f"background function {self._numbers[f'tasks of {client}']} of client {client}"
-        task = Task(name, client, function, is_background=True)
-        last = max(index for index, each in enumerate(self._queue) if each.client == client)
-        self._queue.insert(last + 1, task)
+        task = self.add(TaskKind.BACKGROUND, function, ThreadState(self._runtime.thread_states))
         return BackgroundTask(lambda: self._end(task))
+
+    def start_thread(
+        self, thread: threading.Thread, function: Callable[[], object], origin: Origin
+    ) -> None:
+        """Add a thread to the running client, and run it. Its starter may spin until it has."""
+        __tracebackhide__ = True
+        task = self.add(TaskKind.THREAD, function, ThreadState(self._runtime.thread_states, thread))
+        task.origin = origin
+        if not self.present.is_ending:
+            self._successor = task
+            self._suspend()
 
     def wait(
         self, condition: Callable[[], object] | None, deadline: float, *, is_users: bool
     ) -> bool:
         """Let the others run until the condition is true or the time has come. Return which."""
         __tracebackhide__ = True
-        task = self._task
+        task = self.present
         now = self._execution.time.now
         self._log.note_duration(deadline - now)
         self._spins.note_wait(task)
@@ -279,50 +507,64 @@ class Scheduler:
             self._stalls.note_clock_read(now)
         self._move_to_end(task)
         self._suspend(wait)
-        if not wait.is_met and task in self._calls:
-            self.pauses.note_timeout(self._calls[task])
+        if not wait.is_met and task.principal in self._calls:
+            self.pauses.note_timeout(self._calls[task.principal])
         return wait.is_met
 
-    def block(self, is_ready: Callable[[], object], seconds: float) -> bool:
-        """Wait for another task, as on a lock. That is no call. Return whether it is ready."""
+    def block(
+        self, is_ready: Callable[[], object], seconds: float, *, reads_model: bool = False
+    ) -> bool:
+        """Wait as on a lock or a socket. That is no call. Return whether it is ready."""
         __tracebackhide__ = True
-        task = self._task
+        task = self.present
         time = self._execution.time
+        if seconds <= 0 or is_ready():
+            if spin := self._spins.seconds_for_poll(task):
+                self._rule_run.note_wait(sys._getframe())
+                self._suspend(Wait(time.after(spin), is_local=True))
+            return bool(is_ready())
+        self._rule_run.note_wait(sys._getframe())
         deadline = inf if seconds == inf else time.after(seconds)
-        while not is_ready() and time.now < deadline:
+        wait = Wait(deadline, is_ready, -inf, is_local=not reads_model)
+        while not wait.evaluate() and time.now < wait.deadline:
             self._move_to_end(task)
-            self._suspend(Wait(deadline, is_ready, -inf))
-        return bool(is_ready())
+            self._suspend(wait)
+        if not wait.is_met:
+            self._spins.note_wait(task)
+        return wait.is_met
 
     def _suspend(self, wait: Wait | None = None) -> None:
         __tracebackhide__ = True
-        with self._handing_over():
-            self._task.suspend(wait)
+        if self.running is None:  # time passes in its present call, at whose places faults fall
+            self._run_others(wait)
+        else:
+            with self._handing_over():
+                self.running.suspend(wait)
 
     def note_clock_read(self) -> None:
         """Record that the running task has read the clock."""
-        if not self._task.is_background:
+        if not self.present.is_background:
             self._stalls.note_clock_read(self._execution.time.now)
 
     def last_call(self) -> CallRecord | None:
         """Return the latest call or read of the running task."""
-        return self._calls.get(self._task)
+        return self._calls.get(self.present)
 
     def refuse_if_abandoned(self, caller: FrameType) -> None:
         """Keep the ``finally`` blocks of the remaining tasks from changing a failed run."""
         __tracebackhide__ = True
         if self.is_abandoned:
-            self._task.unwind(caller)
+            self.present.unwind(caller)
 
     def before_call(self, call: CallRecord, caller: FrameType) -> None:
         """Pass the switch point before a call of the running task."""
         __tracebackhide__ = True
-        task = self._task
+        task = self.present.principal
         previous = self._calls.get(task)
         self._calls[task] = call
         if previous is not None:  # a read has its result only by now
             self._check_progress(previous, caller)
-        self._numbers[self._name_in_places(call)] += 1
+        self._count(call)
         self._pass_point(call, When.BEFORE)
         if call.name != STATE_READ:
             self.pass_cut_off_point(call, self.place_of(call, When.BEFORE))
@@ -337,22 +579,36 @@ class Scheduler:
             self.note_clock_read()
         self._pass_point(call, When.AFTER)
 
+    def pass_procedures_point(self, call: CallRecord, when: When) -> None:
+        """Pass a switch point at the procedure's own call, if it has threads."""
+        __tracebackhide__ = True
+        if not self.runs_clients and any(each.kind is TaskKind.THREAD for each in self._queue):
+            if when is When.BEFORE:
+                self._count(call)
+            self._pass_point(call, when)
+
+    def _count(self, call: CallRecord) -> None:
+        """Several connections of one event loop can each have a call in flight."""
+        self._numbers[name := self._name_in_places(call)] += 1
+        self._call_numbers[self.present] = self._numbers[name]
+
     def _name_in_places(self, call: CallRecord) -> str:
         """It has no arguments, since those may be random, or depend on the schedule."""
-        return f"{method_of(call.name)} in {self._task.name}"
+        return f"{method_of(call.name)} in {self.present.principal.name}"
 
     def place_of(self, call: CallRecord, when: When) -> Place:
         """Return a place of the running task's present call."""
         name = self._name_in_places(call)
-        return Place(name, self._numbers[name], when)
+        return Place(name, self._call_numbers[self.present], when)
 
     def _pass_point(self, call: CallRecord, when: When) -> None:
         """Interrupt the running task if that is planned here, or else list that it could be."""
         __tracebackhide__ = True
-        task = self._task
+        task = self.present
         if task.is_ending:
             return
-        self.pauses.note_point((task.name, call.stack, when))
+        self._runtime.raise_if_swallowed()
+        self.pauses.note_point((task.principal.name, call.stack, when))
         place = self.place_of(call, when)
         planned = self._rule_run.planned_interruption(
             place, Interruption.SWITCH, Interruption.PAUSE
@@ -364,17 +620,20 @@ class Scheduler:
         elif planned is not None:
             self._interrupt(planned, planned, call)
         else:
+            self._wake_blocked(task)
             if self._conditions() or (when is When.BEFORE and self._has_unchecked_variables):
                 self._let_scheduler_look(when)
             is_renewal = when is When.BEFORE and method_of(call.name) == _RENEWAL
-            pause = self.pauses.longest_possible(is_renewal=is_renewal and not task.is_background)
-            may_switch = len(self._ready()) > 1
+            is_main = not task.principal.is_background
+            pause = self.pauses.longest_possible(is_renewal=is_renewal and is_main)
+            pause = pause if task.client else 0
+            may_switch = any(each is not task for each in self._ready())
             self._log.points.append(SwitchPoint(place, call.stack, may_switch, pause))
 
     def pass_cut_off_point(self, call: CallRecord, place: Place) -> None:
         """Cut the running client off if that is planned here, or else list that it could be."""
         longest = self._options.cut_off
-        if not longest or self._log.cut_offs or self._task.is_ending:
+        if not (longest and self.present.client) or self._log.cut_offs or self.present.is_ending:
             return
         planned = self._rule_run.planned_interruption(place, Interruption.CUT_OFF)
         if planned is None:
@@ -383,7 +642,7 @@ class Scheduler:
         seconds = min(planned.place.pause, longest)  # a trace may be older than the argument
         actual = Injection(evolve(place, pause=seconds), Interruption.CUT_OFF)
         self._rule_run.record_interruption(planned, actual, call)
-        self.pauses.begin(Interruption.CUT_OFF, self._task.client, seconds)
+        self.pauses.begin(Interruption.CUT_OFF, self.present.client, seconds)
 
     @property
     def _has_unchecked_variables(self) -> bool:
@@ -394,11 +653,13 @@ class Scheduler:
     def _let_scheduler_look(self, when: When) -> None:
         """Let it evaluate invariants and conditions. The running task keeps its turn."""
         __tracebackhide__ = True
-        task = self._task
-        self._queue.remove(task)
-        self._queue.insert(0, task)
-        self._keeps_turn = task
+        task = self.present
+        self._move_to_end(task)
+        self._queue.insert(0, self._queue.pop())
+        self._successor = task
+        self._looking = task
         self._suspend_at(when)
+        self._looking = None
 
     def _suspend_at(self, when: When) -> None:
         __tracebackhide__ = True
@@ -409,13 +670,14 @@ class Scheduler:
 
     def _interrupt(self, planned: Injection, actual: Injection | None, call: CallRecord) -> None:
         __tracebackhide__ = True
-        task = self._task
+        task = self.present
         actual = actual or Injection(evolve(planned.place, pause=0), Interruption.SWITCH)
         self._rule_run.record_interruption(planned, actual, call)
         held = [task]
         if actual.event is Interruption.PAUSE:
             self.pauses.begin(Interruption.PAUSE, task.client, actual.place.pause)
             held += (each for each in self._queue if each.client == task.client and each != task)
+            self._hold_sender(actual.place.pause)
         else:
             self._switched_from = task
         for each in held:
@@ -423,18 +685,26 @@ class Scheduler:
             self._move_to_end(each)
         self._suspend_at(planned.place.when)
 
+    def _hold_sender(self, seconds: float) -> None:
+        """A blocking socket's timeout does not run while its own client is held up."""
+        sender = self.present.sender
+        is_in_loop = sender is not None and sender.thread is not None and sender.thread.loop
+        if sender is not None and sender.wait is not None and not is_in_loop:
+            sender.wait.deadline += seconds
+
     def _check_progress(self, call: CallRecord, caller: FrameType) -> None:
         """Slow down a task that spins, and end the run if no client would ever finish."""
         __tracebackhide__ = True
-        task = self._task
+        task = self.present
+        principal = task.principal
         now = self._execution.time.now
-        if self.pauses.active or self._rule_run.has_deadline:
-            self._stalls.note_progress(now)
-        elif not task.is_ending:
-            self._stalls.note_call(task, call, counters_in(task.frames(caller)), now)
+        if self._is_open_ended() and not task.is_ending:
+            counters = counters_in(principal.present_frames(caller))
+            self._stalls.note_call(principal, call, counters, now)
             if not task.is_background:
                 self._stop_if_stuck(caller)
-        if seconds := self._spins.seconds_for(task, call):
+        if seconds := self._spins.seconds_for(principal, call):
+            self._hold_sender(seconds)
             self._move_to_end(task)
             self._suspend(Wait(now + seconds))
 
@@ -442,12 +712,16 @@ class Scheduler:
         __tracebackhide__ = True
         stalls = self._stalls
         now = self._execution.time.now
-        if not all(stalls.is_repeating(each, self._calls.get(each)) for each in self._queue):
+        tasks = [e for e in self._queue if e.kind not in (TaskKind.THREAD, TaskKind.CONNECTION)]
+        if not all(stalls.is_repeating(each, self._calls.get(each)) for each in tasks):
             return
-        clients = sorted((e for e in self._queue if not e.is_background), key=lambda e: e.client)
+        clients = self._clients()
         lease = max((each.seconds for each in live_leases(self._execution)), default=0)
-        is_idle = stalls.is_idle(clients, now, lease) and all(
-            is_in_while_loop(each.present_frames(caller)) for each in self._queue
+        has_threads = any(each.kind is TaskKind.THREAD for each in self._queue)
+        is_idle = (
+            not has_threads
+            and stalls.is_idle(clients, now, lease)
+            and all(is_in_while_loop(each.present_frames(caller)) for each in tasks)
         )
         if not (is_idle or stalls.is_endless(clients, now)):
             return

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Hashable, Iterable
+from math import inf
 
 from wavetank.stateful.execution.call_records import CallRecord
-from wavetank.stateful.execution.concurrency.tasks import Task
+from wavetank.stateful.execution.concurrency.tasks import Task, TaskKind
 from wavetank.stateful.execution.endless_loops import (
     MAX_DISTINCT_CALLS,
     MAX_REPEATS,
@@ -33,6 +34,22 @@ MIN_REPEATS = 15
 """A client that has made each call less often may be about to leave its loop."""
 
 
+FREE_POLLS = 200
+"""A task that does not wait, as in ``asyncio.sleep(0)``, lets the others run after so many."""
+
+MAX_QUIET_SECONDS = 600
+MIN_QUIET_TURNS = 100
+"""Tasks that block, and make no new call for this time and this many turns, never finish."""
+
+MAX_FAST_TURNS = 5_000
+MAX_TURNS = 100_000
+"""That number of turns after ``MIN_STALL_SECONDS``, and at any time."""
+
+
+def _spin_seconds(excess: int) -> float:
+    return min(FIRST_SPIN_SECONDS * 2.0 ** min(excess - 1, 10), 1) if excess > 0 else 0
+
+
 class SpinDetector:
     """A real client that polls without sleeping stops neither the others nor the clock."""
 
@@ -49,7 +66,14 @@ class SpinDetector:
         outcome = call.stack, str(call), call.result
         counts.update((outcome, call.stack))
         excess = max(counts[outcome] - FREE_EQUAL_CALLS, counts[call.stack] // FREE_CALLS - 1)
-        return min(FIRST_SPIN_SECONDS * 2.0 ** min(excess - 1, 10), 1) if excess > 0 else 0
+        return _spin_seconds(excess)
+
+    def seconds_for_poll(self, task: Task) -> float:
+        """Count a wait that could end at once, and return the time that it takes."""
+        counts = self._counts[task]
+        counts["polls"] += 1
+        batches, rest = divmod(counts["polls"], FREE_POLLS)
+        return 0 if rest else _spin_seconds(batches)
 
 
 class StallDetector:
@@ -67,6 +91,7 @@ class StallDetector:
     def note_progress(self, now: float) -> None:
         """Begin to count again."""
         self._repeats: defaultdict[Task, Counter[Hashable]] = defaultdict(Counter)
+        self._turns: Counter[Task] = Counter()
         self._progress_at = now
         self._note_news(now)
 
@@ -81,17 +106,39 @@ class StallDetector:
     def note_call(self, task: Task, call: CallRecord, counters: Hashable, now: float) -> None:
         """Count a call that has returned. ``counters`` are the task's numbers."""
         self._lines.add((task, call.stack))
-        if task.is_background:
+        if task.kind is TaskKind.BACKGROUND:
             return
         targets = task, call.stack, tuple(each for each in call.values if isinstance(each, str))
         if targets not in self._known and len(self._known) < MAX_DISTINCT_CALLS:
             self._known.add(targets)
             self.note_progress(now)
+        if task.is_background:
+            return
         self._repeats[task][call.stack] += 1
         self._idle_calls += 1
         if (result := (task, call.stack, call.result, counters)) not in self._results:
             self._results.add(result)
             self._note_news(now)
+
+    def note_turn(self, task: Task) -> None:
+        """Count a turn."""
+        self._turns[task] += 1
+
+    def is_blocked_forever(self, clients: Iterable[Task], now: float) -> bool:
+        """Return whether clients that all block, as on a queue or in an event loop, never finish.
+
+        One that is in a single long wait with a timeout goes on after that.
+        """
+        seconds = now - self._progress_at
+        limit = MAX_FAST_TURNS if seconds > MIN_STALL_SECONDS else MAX_TURNS
+        if self._turns.total() <= (MIN_QUIET_TURNS if seconds > MAX_QUIET_SECONDS else limit):
+            return False
+        waits = {each: each.wait for each in clients if not each.has_ended}
+        is_blocked = not waits or any(each and each.is_local for each in waits.values())
+        return is_blocked and all(
+            self._turns[task] >= MIN_REPEATS or (wait and wait.deadline == inf)
+            for task, wait in waits.items()
+        )
 
     def is_repeating(self, task: Task, call: CallRecord | None) -> bool:
         """Return whether a task has made its present call before."""

@@ -1,26 +1,40 @@
-"""A client's function or one of its background functions, and what it is waiting for."""
+"""A function that the scheduler runs, such as a client or a thread, and what it is waiting for."""
 
 from __future__ import annotations
 
+import asyncio
 import sys
 from collections.abc import Callable
-from contextlib import ExitStack
+from contextlib import ExitStack, nullcontext
 from contextvars import copy_context
+from enum import Enum
 from functools import partial
 from itertools import takewhile
 from traceback import walk_stack
-from types import CoroutineType, FrameType, GeneratorType
+from types import AsyncGeneratorType, FrameType, GeneratorType
 
 from attrs import define
 
 from wavetank.core.errors import BadInput
+from wavetank.core.interception.thread_state import ThreadState
+from wavetank.stateful.execution.concurrency.origins import Origin, origin_of, users_frames
 from wavetank.stateful.execution.unwinding import Unwind
+from wavetank.stateful.hypothesis_api.contexts import present_hypothesis_test
 from wavetank.stateful.hypothesis_api.overhead import call_in_large_stack_chunk
-from wavetank.stateful.runtime.callers import users_line
-from wavetank.stateful.user_code.call_sites import SourceLine
 
 CALLS_USERS_FUNCTIONS = True
 """Gives a client such as ``partial(time.sleep, 5)`` the simulated clock."""
+
+
+class TaskKind(Enum):
+    """What a task stands for. The value is a part of its name."""
+
+    PROCEDURE = "the procedure"
+    CLIENT = "client"
+    BACKGROUND = "background function"
+    THREAD = "thread"
+    CONNECTION = "connection"
+    """The server's side of one."""
 
 
 @define
@@ -28,11 +42,13 @@ class Wait:
     """It ends at ``deadline``, or once its ``condition`` has been true and so it ``is_met``.
 
     Until ``polled_until``, the condition is evaluated each second, since it may read the clock.
+    One that ``is_local`` depends on the other tasks, as on a lock, and not on the model.
     """
 
     deadline: float
     condition: Callable[[], object] | None = None
     polled_until: float = 0
+    is_local: bool = False
     is_met: bool = False
 
     def evaluate(self) -> bool:
@@ -44,28 +60,45 @@ class Wait:
 class Task:
     """A function on its own greenlet, which belongs to the client with the number ``client``.
 
+    The procedure and its own threads have the number 0.
+
     - ``name``: such as ``client 2``. The places of its calls have it.
+    - ``origin``: the lines that have started it, or that have last given it work.
+    - ``thread``: its identity as a thread. A connection has the procedure's.
+    - ``sender``: for a connection, the task that has sent its last bytes.
     - ``wait``: what it is waiting for, or None.
     - ``is_overtaken``: it goes on only when no task can that has not been interrupted.
     - ``is_ending``: it is being unwound, and so cannot wait any more.
+    - ``is_shared``: it is a thread that has worked for several clients.
     """
 
     def __init__(
-        self, name: str, client: int, function: Callable[[], object], *, is_background: bool
+        self,
+        kind: TaskKind,
+        name: str,
+        client: int,
+        function: Callable[[], object],
+        origin: Origin,
+        thread: ThreadState | None = None,
     ) -> None:
         from greenlet import greenlet  # only a test with clients needs it
 
+        self.kind = kind
         self.name = name
         self.client = client
-        self.is_background = is_background
+        self.origin = origin
+        self.thread = thread
+        self.sender: Task | None = None
         self.result: object = None
         self.wait: Wait | None = None
         self.is_overtaken = False
         self.is_ending = False
+        self.is_shared = False
         self._function = function
         self._runner = sys._getframe()
         self._unwind: Unwind | None = None
         self._forced_exit = ExitStack()
+        self._enter_test = present_hypothesis_test()
         self._current = greenlet.getcurrent
         self._greenlet = greenlet(partial(call_in_large_stack_chunk, self._run))
         self._greenlet.gr_context = copy_context()
@@ -73,10 +106,13 @@ class Task:
     def _run(self) -> None:
         __tracebackhide__ = True
         self._runner = sys._getframe()
+        self._enter_test()
         try:
             with self._forced_exit:
                 if not self.is_ending:
-                    self.result = self._function()
+                    result = self._function()
+                    is_async = asyncio.iscoroutine(result) and not isinstance(result, GeneratorType)
+                    self.result = asyncio.run(result) if is_async else result
                     self._require_that_it_has_run()
         except Unwind as unwind:
             if unwind is not self._unwind:
@@ -86,15 +122,55 @@ class Task:
                 raise
 
     def _require_that_it_has_run(self) -> None:
-        """A lambda hides that it calls a function with ``yield`` or ``async``."""
+        """A lambda hides that it calls a function with ``yield``."""
         __tracebackhide__ = True
         result = self.result
-        if isinstance(result, GeneratorType | CoroutineType) and result.__name__ != "<genexpr>":
-            result.close()
+        is_generator = isinstance(result, GeneratorType | AsyncGeneratorType)
+        if is_generator and (name := getattr(result, "__name__", "")) != "<genexpr>":
             raise BadInput(
-                f"concurrently: {self.name} only calls {result.__name__}, which has yield or "
-                "async, and so never runs; write a plain function"
+                f"concurrently: {self.name} only calls {name}, which has yield, and so never "
+                "runs; write a plain function"
             )
+
+    def stand_for_caller(self, runner: FrameType) -> None:
+        """Make it the task of the procedure, which the frame ``runner`` has called."""
+        self._greenlet = self._current()
+        self._runner = runner
+
+    @property
+    def is_background(self) -> bool:
+        """Whether it only serves a client or the procedure, and ends with that."""
+        return self.kind not in (TaskKind.CLIENT, TaskKind.PROCEDURE)
+
+    @property
+    def principal(self) -> Task:
+        """The task whose calls it makes."""
+        return self.sender or self
+
+    @property
+    def is_librarys_thread(self) -> bool:
+        """Whether it is a thread, and is suspended outside the user's code."""
+        frame = self._greenlet.gr_frame
+        return self.kind is TaskKind.THREAD and not (frame and users_frames(self.frames(frame)))
+
+    def act_for(self, sender: Task, origin: Origin) -> None:
+        """Make a connection's next calls those of another task."""
+        self.sender = sender
+        self.client = sender.client
+        self.origin = origin
+
+    def work_for(self, waker: Task) -> None:
+        """Make a library's thread a part of the client that has woken it."""
+        self.is_shared |= self.client != waker.client
+        self.client = waker.client
+        if not waker.has_ended:
+            self.origin = waker.origin_at(waker._greenlet.gr_frame or sys._getframe())
+
+    def origin_at(self, caller: FrameType, inherited: Origin | None = None) -> Origin:
+        """Return the origin of what it does in this frame, for a coroutine that has that origin."""
+        if self.kind is TaskKind.CONNECTION:
+            return self.origin
+        return origin_of(self.frames(caller), inherited or self.origin)
 
     @property
     def has_ended(self) -> bool:
@@ -126,20 +202,28 @@ class Task:
         return self.frames(self._greenlet.gr_frame or caller)
 
     def describe_line(self) -> str:
-        """Return where it is suspended, such as `` at test_lock.py:12``, or ""."""
-        frame = self._greenlet.gr_frame
-        line = "" if frame is None else users_line(frame).removesuffix(": ")
-        return line and f" at {line}"
+        """Return where it is suspended, such as ``test_lock.py:12``."""
+        return self.origin_at(self._greenlet.gr_frame or sys._getframe()).lines[-1].position()
 
     def resume(self) -> None:
         """Run it until it suspends itself or ends. Its exception is raised here."""
         __tracebackhide__ = True
         self._greenlet.parent = self._current()
-        self._greenlet.switch()
+        try:
+            with nullcontext() if self.thread is None else self.thread.running():
+                self._greenlet.switch()
+        finally:
+            if self.thread is not None and self.has_ended:
+                self.thread.close()
 
     def note_overtaken(self) -> None:
         """Record that it has been interrupted."""
         self.is_overtaken = True
+
+    def note_resumed(self) -> None:
+        """Record that its turn has come."""
+        self.wait = None
+        self.is_overtaken = False
 
     def begin_ending(self) -> None:
         """Make it unwind as soon as it runs."""
@@ -155,8 +239,7 @@ class Task:
             assert scheduler is not None
             self.wait = wait
             scheduler.switch()
-            self.wait = None
-            self.is_overtaken = False
+            self.note_resumed()
         if self.is_ending:
             self.unwind(sys._getframe(1))
 
@@ -165,12 +248,6 @@ class Task:
         __tracebackhide__ = True
         self._unwind = self._unwind or Unwind(None, self._runner)
         self._unwind.raise_again(caller, self._forced_exit)
-
-
-def function_name(frames: list[FrameType]) -> str:
-    """Return the name of the outermost function that has one."""
-    names = (each.f_code.co_name for each in frames)
-    return next((each for each in names if each != "<lambda>"), "lambda")
 
 
 def counters_in(frames: list[FrameType]) -> tuple[float, ...]:
@@ -182,8 +259,3 @@ def counters_in(frames: list[FrameType]) -> tuple[float, ...]:
     scopes += [getattr(each.get("self"), "__dict__", {}) for each in scopes]
     values = (value for each in scopes for value in each.values())
     return tuple(round(each, 1) for each in values if type(each) in (int, float))
-
-
-def source_lines(frames: list[FrameType]) -> tuple[SourceLine, ...]:
-    """Return the lines that these frames are executing."""
-    return tuple(dict.fromkeys(SourceLine(e.f_code.co_filename, e.f_lineno) for e in frames))

@@ -1,4 +1,4 @@
-"""An asyncio transport over an in-memory connection to the simulated API server."""
+"""An asyncio transport over an in-memory connection to a simulated server."""
 
 from __future__ import annotations
 
@@ -6,10 +6,10 @@ import asyncio
 import socket
 from typing import Any
 
-from wavetank.programs.operators.sandbox.connection import BufferedConnection
-from wavetank.programs.operators.sandbox.network import HOST, PORT
+from wavetank.core.interception.connections import BufferedConnection
+from wavetank.core.interception.host_names import LOOPBACK
 
-SERVER_ADDRESS, HERE = (HOST, PORT), (HOST, 40000)
+HERE = (LOOPBACK, 40000)
 
 
 class _FakeSocket:
@@ -17,8 +17,11 @@ class _FakeSocket:
 
     family = socket.AF_INET
 
+    def __init__(self, peer: tuple[str, int]) -> None:
+        self._peer = peer
+
     def getpeername(self) -> tuple[str, int]:
-        return SERVER_ADDRESS
+        return self._peer
 
     def getsockname(self) -> tuple[str, int]:
         return HERE
@@ -39,8 +42,11 @@ class MemoryTransport(asyncio.Transport):
         protocol: asyncio.BaseProtocol,
         connection: BufferedConnection,
     ) -> None:
-        super().__init__({"peername": SERVER_ADDRESS, "sockname": HERE, "socket": _FakeSocket()})
-        self._loop, self._protocol, self._connection = loop, protocol, connection
+        peer = connection.address
+        super().__init__({"peername": peer, "sockname": HERE, "socket": _FakeSocket(peer)})
+        self._loop = loop
+        self._protocol = protocol
+        self._connection = connection
         self._is_paused = self._is_closing = False
         connection.on_change = self._schedule
 
@@ -55,11 +61,12 @@ class MemoryTransport(asyncio.Transport):
         if connection.received and self.is_reading():
             protocol.data_received(connection.read())
         if connection.has_ended and not connection.received and not self._is_closing:
-            protocol.eof_received()
+            if connection.error is None:
+                protocol.eof_received()
             self.close()
 
     def write(self, data: bytes | bytearray | memoryview) -> None:
-        """Send ``data`` to the cluster."""
+        """Send ``data`` to the server."""
         if not self._is_closing:
             self._connection.send(bytes(data))
 
@@ -70,7 +77,7 @@ class MemoryTransport(asyncio.Transport):
         self._is_closing = True
         self._connection.close()
         if not self._loop.is_closed():
-            self._loop.call_soon(self._protocol.connection_lost, None)
+            self._loop.call_soon(self._protocol.connection_lost, self._connection.error)
 
     abort = close
 
@@ -101,6 +108,9 @@ class MemoryTransport(asyncio.Transport):
     def can_write_eof(self) -> bool:
         """Return False: HTTP does not need half-closed connections."""
         return False
+
+    def write_eof(self) -> None:
+        """Do nothing. anyio calls this before it closes a stream."""
 
     def set_protocol(self, protocol: asyncio.BaseProtocol) -> None:
         """Set the protocol that receives data from now on."""

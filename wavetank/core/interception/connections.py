@@ -7,26 +7,34 @@ from collections.abc import Callable
 
 
 class BufferedConnection(ABC):
-    """A connection to the simulated API server. A subclass decides how its bytes travel.
+    """A connection to the simulated server at ``address``. A subclass decides how bytes travel.
 
     ``received`` holds unread bytes, and ``on_change`` is called when it or ``has_ended`` changes.
+    If the connection has broken, a reader gets its ``error`` after those bytes.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, address: tuple[str, int]) -> None:
+        self.address = address
         self.received = bytearray()
         self.has_ended = False
+        self.error: OSError | None = None
         self.on_change: Callable[[], object] = lambda: None
+
+    @property
+    def is_readable(self) -> bool:
+        """Whether a read would not wait."""
+        return bool(self.received) or self.has_ended
 
     @abstractmethod
     def send(self, data: bytes) -> None:
-        """Send bytes to the API server."""
+        """Send bytes to the server."""
 
     @abstractmethod
     def close(self) -> None:
         """Close the connection."""
 
     def deliver(self, data: bytes | None = None) -> None:
-        """Take bytes from the API server, or None if it has closed the connection."""
+        """Take bytes from the server, or None if it has closed the connection."""
         if data is None:
             self.has_ended = True
         else:

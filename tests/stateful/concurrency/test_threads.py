@@ -1,0 +1,247 @@
+"""Threads, queues and thread pools run under the scheduler, in simulated time."""
+
+import queue
+import signal
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
+
+import pytest
+from hypothesis import assume, note
+
+from tests.stateful.concurrency.machines import (
+    brief,
+    failure_of,
+    interruptions,
+    once,
+    summary_of,
+)
+
+pytestmark = pytest.mark.slow
+
+POOL = ThreadPoolExecutor(2)
+LOCAL = threading.local()
+
+
+def start(function, *, daemon=False):
+    thread = threading.Thread(target=function, daemon=daemon)
+    thread.start()
+    return thread
+
+
+def get_nothing(empty):
+    pytest.raises(queue.Empty, empty.get, timeout=40)  # noqa: RUF061
+
+
+def in_procedure(body):
+    return body
+
+
+def in_client(body):
+    return lambda self: self.concurrently(partial(body, self), pause=0)[0]
+
+
+everywhere = pytest.mark.parametrize("where", [in_procedure, in_client])
+
+
+@everywhere
+@pytest.mark.parametrize(
+    "wait",
+    [
+        lambda: threading.Event().wait(40),
+        lambda: threading.Semaphore(0).acquire(timeout=40),
+        lambda: get_nothing(queue.Queue()),
+        lambda: get_nothing(queue.SimpleQueue()),
+        lambda: start(partial(time.sleep, 40)).join(),
+        lambda: start(partial(time.sleep, 99), daemon=True).join(40),
+        lambda: POOL.submit(time.sleep, 40).result(),
+    ],
+)
+def test_a_wait_takes_simulated_time(where, wait):
+    def go(self):
+        began = time.monotonic()
+        wait()
+        return time.monotonic() - began
+
+    assert once(where(go)) == 40
+
+
+@everywhere
+def test_a_race_of_two_threads_is_found(where):
+    def go(self):
+        with ThreadPoolExecutor(2) as pool:
+            first = pool.submit(lambda: time.sleep(1) or self.increment())
+            second = pool.submit(lambda: time.sleep(1) or self.increment())
+        assert (first.result(), second.result(), self.value("n")) == (None, None, "2")
+
+    trace = failure_of(where(go))
+    assert interruptions(trace) == ["switch"]
+    assert ", thread 1) is overtaken" in brief(trace, "Cause")
+
+
+def test_the_procedure_races_with_its_own_thread():
+    def go(self):
+        thread = start(self.increment)
+        self.increment()
+        thread.join()
+        assert self.value("n") == "2"
+
+    assert interruptions(failure_of(go)) == ["switch"]
+
+
+def test_a_client_lasts_as_long_as_its_threads_except_daemons():
+    def go(self):
+        def write(key, seconds):
+            time.sleep(seconds)
+            self.etcd_client().put(key, "x")
+
+        def client():
+            start(partial(write, "plain", 5))
+            start(partial(write, "daemon", 9), daemon=True)
+
+        self.concurrently(client)
+        time.sleep(20)
+        return self.value("plain"), self.value("daemon")
+
+    assert once(go) == ("x", "")
+
+
+def test_each_client_and_thread_has_its_own_identity():
+    def go(self):
+        def identity(name):
+            assert not hasattr(LOCAL, "name")
+            LOCAL.name = name
+            time.sleep(1)
+            is_main = threading.current_thread() is threading.main_thread()
+            return LOCAL.name, is_main, threading.get_ident()
+
+        LOCAL.name = "procedure"
+        in_thread = lambda: POOL.submit(identity, "c").result()  # noqa: E731
+        found = self.concurrently(partial(identity, "a"), partial(identity, "b"), in_thread)
+        return found, vars(LOCAL).pop("name")
+
+    found, own = once(go)
+    assert [each[:2] for each in found] == [("a", True), ("b", True), ("c", False)]
+    assert len({each[2] for each in found} | {threading.get_ident()}) == 4
+    assert own == "procedure"
+
+
+def test_a_client_can_use_hypothesis_and_sets_no_signal_handler():
+    def client():
+        note("in a client")
+        assume(True)
+        signal.signal(signal.SIGTERM, print)
+
+    before = signal.getsignal(signal.SIGTERM)
+    summary_of(lambda self: self.concurrently(client, pause=0))
+    assert signal.getsignal(signal.SIGTERM) == before
+
+
+def test_a_modules_pool_serves_each_client_each_run_and_the_code_after_the_test():
+    def go(self):
+        def client(key):
+            pool.submit(self.etcd_client().put, key, "x").result()
+
+        self.concurrently(partial(client, "a"), partial(client, "b"))
+        assert self.value("a") + self.value("b") == "xx"
+
+    with ThreadPoolExecutor(2) as pool:
+        assert "complete: all" in summary_of(go)
+        assert pool.submit(int, "1").result(timeout=10) == 1
+
+
+class Singleton:
+    def __new__(cls):
+        if not hasattr(cls, "instance"):
+            cls.instance = super().__new__(cls)
+            cls.instance.thread = threading.Thread(target=cls.instance.serve, daemon=True)
+            cls.instance.thread.start()
+        return cls.instance
+
+    def serve(self):
+        self.jobs = queue.Queue()
+        while True:
+            self.jobs.get().set()
+
+    def call(self):
+        while not hasattr(self, "jobs"):
+            pass
+        self.jobs.put(is_done := threading.Event())
+        is_done.wait()
+
+
+def test_a_singleton_with_a_thread_begins_again_in_each_run():
+    def go(self):
+        Singleton().call()
+        self.concurrently(self.increment)
+
+    assert "complete: all" in summary_of(go)
+    assert not hasattr(Singleton, "instance")
+
+
+def test_an_exception_in_the_users_thread_fails_the_test():
+    def go(self):
+        start(lambda: {}["missing"]).join()
+
+    with pytest.raises(KeyError):
+        once(go)
+
+
+@everywhere
+@pytest.mark.parametrize("has_heart", [False, True])
+def test_a_wait_that_nothing_ends_fails_with_its_line(where, has_heart):
+    def beat():
+        while has_heart:
+            threading.Event().wait(5)
+
+    def go(self):
+        start(beat, daemon=True)
+        queue.Queue().get()
+
+    line = go.__code__.co_firstlineno + 2
+    assert f"blocks forever at test_threads.py:{line}" in " ".join(failure_of(where(go)).evidence)
+
+
+def test_stop_after_ends_the_clients_that_have_not_returned():
+    def go(self):
+        def count():
+            try:
+                while True:
+                    self.increment()
+                    time.sleep(10)
+            finally:
+                self.etcd_client().put("n", "cleaned up")
+
+        began = time.time()
+        results = self.concurrently(count, threading.Event().wait, lambda: 7, stop_after=25)
+        return results, time.time() - began, self.value("n")
+
+    assert once(go) == ([None, None, 7], 25, "3")
+
+
+def test_a_killed_procedure_loses_its_threads():
+    def go(self):
+        def overwrite():
+            time.sleep(5)
+            self.etcd_client().put("a", "stale")
+
+        if not self.value("begun"):
+            thread = start(overwrite, daemon=True)
+            self.etcd_client().put("begun", "x")
+            thread.join()
+        self.etcd_client().put("a", "last")
+        time.sleep(9)
+        assert self.value("a") == "last"
+
+    summary_of(go, restart_after=1)
+
+
+def test_the_patches_end_with_the_procedure():
+    before = dict(vars(threading.Thread)), dict(vars(queue.SimpleQueue)), threading.get_ident()
+    thread = once(lambda self: start(threading.Event().wait, daemon=True))
+
+    assert (vars(threading.Thread), vars(queue.SimpleQueue), threading.get_ident()) == before
+    thread.join()
+    assert not thread.is_alive()
+    assert thread not in threading.enumerate()

@@ -1,0 +1,316 @@
+"""Gives the sockets of simulated code in-memory connections, and resolves its host names.
+
+A socket stays a real object with a real descriptor, which a simulated connection never uses.
+"""
+
+from __future__ import annotations
+
+import select
+import socket
+import ssl
+import sys
+from collections.abc import Callable
+from contextlib import suppress
+from errno import ECONNREFUSED
+from types import FrameType
+from typing import Any
+from weakref import WeakKeyDictionary, WeakValueDictionary
+
+from wavetank.core.interception.connections import BufferedConnection
+from wavetank.core.interception.patches import Patches
+from wavetank.core.interception.simulator import Network, Threads
+
+REPLY_SECONDS = 1
+"""The real time that a real server gets to answer, before simulated time passes."""
+
+FURTHER_DATA_SECONDS = 0.02
+"""That time for the rest of an answer."""
+
+_real_poll = select.poll
+_real_peer = socket.socket.getpeername
+
+_connections: WeakKeyDictionary[socket.socket, BufferedConnection] = WeakKeyDictionary()
+"""A pool may keep a socket beyond its simulation. The next one must see that it has ended."""
+
+_by_descriptor: WeakValueDictionary[int, socket.socket] = WeakValueDictionary()
+
+
+def attach(sock: socket.socket, connection: BufferedConnection) -> None:
+    """Give a socket a simulated connection."""
+    _connections[sock] = connection
+    _by_descriptor[sock.fileno()] = sock
+
+
+def detach(sock: socket.socket) -> BufferedConnection | None:
+    """Take its simulated connection from a socket, if it has one."""
+    return _connections.pop(sock, None)
+
+
+def poll_really(wanted: dict[int, int], seconds: float | None) -> list[tuple[int, int]]:
+    """Wait in real time for these events of real descriptors. Return those that have happened."""
+    poller = _real_poll()
+    for descriptor, events in wanted.items():
+        poller.register(descriptor, events)
+    return poller.poll(None if seconds is None else seconds * 1000)
+
+
+def _socket_of(descriptor: int) -> socket.socket | None:
+    sock = _by_descriptor.get(descriptor)
+    return sock if sock is not None and sock.fileno() == descriptor else None
+
+
+def _events_of(descriptor: int, wanted: int) -> int:
+    sock = _socket_of(descriptor)
+    if sock is None or (connection := _connections.get(sock)) is None:
+        return sum(found for _, found in poll_really({descriptor: wanted}, 0))
+    return wanted & (select.POLLOUT | (select.POLLIN if connection.is_readable else 0))
+
+
+def ready_descriptors(wanted: dict[int, int]) -> list[tuple[int, int]]:
+    """Return the descriptors that have some of the wanted events of ``poll``, with those events."""
+    found = ((each, _events_of(each, events)) for each, events in wanted.items())
+    return [(each, events) for each, events in found if events]
+
+
+class Sockets:
+    """The patched methods of ``socket.socket``.
+
+    A real socket to a *remote* peer is waited for in real time. The peer of any other one may be a
+    simulated thread, so its waits are simulated.
+    """
+
+    def __init__(self, threads: Threads, network: Network) -> None:
+        self.threads = threads
+        self.network = network
+        self._real: dict[str, Callable[..., Any]] = {}
+        self._own_ports: set[int] = set()
+        self._remote: WeakKeyDictionary[socket.socket, float] = WeakKeyDictionary()
+
+    def patch(self, patches: Patches) -> None:
+        """Patch all sockets, also those that exist already, and the resolver."""
+        methods: dict[str, Callable[..., Any]] = {
+            "connect": self._connect,
+            "connect_ex": self._connect_ex,
+            "listen": self._listen,
+            "accept": self._accept,
+            "getpeername": self._getpeername,
+            "send": self._send,
+            "sendall": self._sendall,
+            "sendmsg": self._sendmsg,
+            "sendto": self._sendto,
+            "recv": self._recv,
+            "recv_into": self._recv_into,
+            "shutdown": self._shutdown,
+            "_real_close": self._close,
+        }
+        self._real = {name: getattr(socket.socket, name) for name in methods}
+        self._real |= {"wrap": ssl.SSLContext.wrap_socket, "send_tls": ssl.SSLSocket.send}
+        patches.set(socket.socket, **{name: _as_method(each) for name, each in methods.items()})
+        patches.set(ssl.SSLContext, wrap_socket=_as_method(self._wrap_socket))
+        patches.set(ssl.SSLSocket, send=_as_method(self._send_tls))
+        _patch_resolver(patches, self.threads, self.network)
+
+    def wait_for(
+        self,
+        wanted: dict[int, int],
+        timeout: float | None,
+        is_woken: Callable[[], object] = lambda: False,
+    ) -> list[tuple[int, int]]:
+        """Wait for some of these events of ``poll``, and return those that have happened."""
+        __tracebackhide__ = True
+        sockets = {each: sock for each in wanted if (sock := _socket_of(each)) in self._remote}
+        if sockets and timeout != 0 and not (is_woken() or ready_descriptors(wanted)):
+            seconds = max(self._remote[each] for each in sockets.values() if each is not None)
+            poll_really({each: wanted[each] for each in sockets}, seconds)
+        self.threads.wait(lambda: is_woken() or ready_descriptors(wanted), timeout)
+        return ready_descriptors(wanted)
+
+    # Connecting.
+
+    def _connect(self, caller: FrameType, sock: socket.socket, address: Any) -> None:
+        __tracebackhide__ = True
+        if not self._connect_simulated(caller, sock, address):
+            self._real["connect"](sock, address)
+
+    def _connect_ex(self, caller: FrameType, sock: socket.socket, address: Any) -> Any:
+        __tracebackhide__ = True
+        try:
+            is_simulated = self._connect_simulated(caller, sock, address)
+        except ConnectionRefusedError:
+            return ECONNREFUSED
+        return 0 if is_simulated else self._real["connect_ex"](sock, address)
+
+    def _connect_simulated(self, caller: FrameType, sock: socket.socket, address: Any) -> bool:
+        __tracebackhide__ = True
+        if not self.threads.controls(caller):
+            self.network.note_real_connection(address)
+            return False
+        if (connection := self.network.connect(address)) is None:
+            self._expect_reply(sock, address)
+            return False
+        attach(sock, connection)
+        return True
+
+    def _expect_reply(self, sock: socket.socket, peer: Any) -> None:
+        ports = {each[1] for each in (peer, sock.getsockname()) if isinstance(each, tuple)}
+        if not ports & self._own_ports:
+            self._remote[sock] = REPLY_SECONDS
+            _by_descriptor[sock.fileno()] = sock
+
+    def _listen(self, caller: FrameType, sock: socket.socket, *backlog: int) -> None:
+        self._real["listen"](sock, *backlog)
+        if self.threads.controls(caller) and isinstance(address := sock.getsockname(), tuple):
+            self._own_ports.add(address[1])
+
+    def _accept(self, caller: FrameType, sock: socket.socket) -> Any:
+        __tracebackhide__ = True
+        self._wait_until_readable(caller, sock)
+        return self._real["accept"](sock)
+
+    def _getpeername(self, caller: FrameType, sock: socket.socket) -> Any:
+        connection = _connections.get(sock)
+        return _real_peer(sock) if connection is None else connection.address
+
+    def _wrap_socket(
+        self, caller: FrameType, context: ssl.SSLContext, sock: Any, *args: Any, **options: Any
+    ) -> Any:
+        __tracebackhide__ = True
+        if sock not in _connections:
+            return self._real["wrap"](context, sock, *args, **options)
+        self.network.start_tls()
+        return sock
+
+    # Sending.
+
+    def _send(self, caller: FrameType, sock: socket.socket, data: Any, flags: int = 0) -> Any:
+        __tracebackhide__ = True
+        if (connection := _connections.get(sock)) is None:
+            self._check_peer(caller, sock)
+            return self._real["send"](sock, data, flags)
+        connection.send(sent := bytes(data))
+        return len(sent)
+
+    def _sendall(self, caller: FrameType, sock: socket.socket, data: Any, flags: int = 0) -> None:
+        __tracebackhide__ = True
+        if sock in _connections:
+            self._send(caller, sock, data)
+        else:
+            self._check_peer(caller, sock)
+            self._real["sendall"](sock, data, flags)
+
+    def _sendmsg(self, caller: FrameType, sock: socket.socket, buffers: Any, *more: Any) -> Any:
+        __tracebackhide__ = True
+        if sock in _connections:
+            return self._send(caller, sock, b"".join(buffers))
+        self._check_peer(caller, sock, *more[2:])
+        return self._real["sendmsg"](sock, buffers, *more)
+
+    def _sendto(self, caller: FrameType, sock: socket.socket, *arguments: Any) -> Any:
+        __tracebackhide__ = True
+        self._check_peer(caller, sock, arguments[-1])
+        return self._real["sendto"](sock, *arguments)
+
+    def _send_tls(self, caller: FrameType, sock: socket.socket, *arguments: Any) -> Any:
+        __tracebackhide__ = True
+        self._check_peer(caller, sock)
+        return self._real["send_tls"](sock, *arguments)
+
+    def _check_peer(self, caller: FrameType, sock: socket.socket, peer: Any = None) -> None:
+        """A pool may have connected the socket earlier. One end of a pair has no peer's name."""
+        __tracebackhide__ = True
+        with suppress(OSError):
+            peer = peer or _real_peer(sock)
+        if peer and self.threads.controls(caller):
+            own_address = sock.getsockname()
+            is_accepted = isinstance(own_address, tuple) and own_address[1] in self._own_ports
+            if not is_accepted:
+                self.network.check_destination(peer)
+                self._expect_reply(sock, peer)
+
+    # Receiving and closing.
+
+    def _wait_until_readable(self, caller: FrameType, sock: socket.socket) -> None:
+        __tracebackhide__ = True
+        if sock in self._remote:
+            self._remote[sock] = FURTHER_DATA_SECONDS
+        elif sock in _connections or (sock.fileno() >= 0 and self.threads.controls(caller)):
+            wanted = {sock.fileno(): select.POLLIN}
+            timeout = sock.gettimeout()
+            if not (ready_descriptors(wanted) or self.wait_for(wanted, timeout)):
+                raise BlockingIOError if timeout == 0 else TimeoutError("timed out")
+
+    def _recv(self, caller: FrameType, sock: socket.socket, size: int, flags: int = 0) -> Any:
+        __tracebackhide__ = True
+        self._wait_until_readable(caller, sock)
+        if (connection := _connections.get(sock)) is None:
+            return self._real["recv"](sock, size, flags)
+        if connection.error is not None and not connection.received:
+            raise connection.error
+        is_peek = flags & socket.MSG_PEEK
+        return bytes(connection.received[:size]) if is_peek else connection.read(size)
+
+    def _recv_into(
+        self, caller: FrameType, sock: socket.socket, buffer: Any, nbytes: int = 0, flags: int = 0
+    ) -> int:
+        __tracebackhide__ = True
+        view = memoryview(buffer).cast("B")
+        data = self._recv(caller, sock, nbytes or len(view), flags)
+        view[: len(data)] = data
+        return len(data)
+
+    def _shutdown(self, caller: FrameType, sock: socket.socket, how: int) -> None:
+        if (connection := _connections.get(sock)) is None:
+            self._real["shutdown"](sock, how)
+        elif how != socket.SHUT_WR:
+            connection.close()
+            connection.deliver(None)  # that is how a program ends another thread's read
+
+    def _close(self, caller: FrameType, sock: socket.socket, *_: Any) -> None:
+        if (connection := detach(sock)) is not None:
+            connection.close()
+        self._real["_real_close"](sock)
+
+
+def _as_method(replacement: Callable[..., Any]) -> Callable[..., Any]:
+    """Return a method that passes its caller's frame, and then its own arguments."""
+
+    def method(*arguments: Any, **options: Any) -> Any:
+        __tracebackhide__ = True
+        caller = sys._getframe()
+        return replacement(caller.f_back or caller, *arguments, **options)
+
+    return method
+
+
+def _patch_resolver(patches: Patches, threads: Threads, network: Network) -> None:
+    def patch(function: str, answer: Callable[..., Any]) -> None:
+        real = getattr(socket, function)
+
+        def look_up(host: Any, *arguments: Any, **options: Any) -> Any:
+            __tracebackhide__ = True
+            name = host.decode() if isinstance(host, bytes) else host or ""
+            address = network.resolve(name) if threads.controls(sys._getframe(1)) else None
+            if address is None:
+                return real(host, *arguments, **options)
+            return answer(name, address, *arguments, **options)
+
+        patches.set(socket, **{function: look_up})
+
+    patch("getaddrinfo", _address_info)
+    patch("gethostbyname", lambda name, address: address)
+    patch("gethostbyname_ex", lambda name, address: (name, [], [address]))
+    patch("gethostbyaddr", lambda name, address: (name, [], [address]))
+
+
+def _address_info(
+    _name: str,
+    address: str,
+    port: Any,
+    family: int = 0,
+    type: int = 0,
+    proto: int = 0,
+    *_: Any,
+    **__: Any,
+) -> list[Any]:
+    family = socket.AF_INET6 if ":" in address else socket.AF_INET
+    return [(family, type or socket.SOCK_STREAM, proto, "", (address, int(port or 0)))]

@@ -1,0 +1,161 @@
+"""Lets each greenlet of one real thread look like a thread of its own.
+
+CPython keeps ``threading.local``, asyncio's running loop and the hooks of asynchronous generators
+in its state of the real thread. Python has no API that swaps the first of these.
+"""
+
+from __future__ import annotations
+
+import _thread
+import asyncio
+import ctypes
+import gc
+import sys
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager
+from functools import cache
+from itertools import count
+from typing import Any
+from weakref import getweakrefcount
+
+from wavetank.core.interception.patches import BuiltInFunction, Patches
+from wavetank.core.interception.threads import join_really, start_really
+
+_GET_IDENT = BuiltInFunction(_thread.get_ident)
+
+real_thread_id = _GET_IDENT.real
+"""Returns the identifier of the real thread."""
+
+_thread_state = ctypes.PYFUNCTYPE(ctypes.c_void_p)(("PyThreadState_Get", ctypes.pythonapi))
+_thread_dict = ctypes.PYFUNCTYPE(ctypes.c_void_p)(("PyThreadState_GetDict", ctypes.pythonapi))
+_release = ctypes.PYFUNCTYPE(None, ctypes.c_void_p)(("Py_DecRef", ctypes.pythonapi))
+
+
+class _LocalsInDict:
+    """Up to Python 3.12, the thread's dict has an entry for each ``threading.local``."""
+
+    def __init__(self) -> None:
+        self._present = ctypes.cast(_thread_dict(), ctypes.py_object).value
+        self._saved: dict[str, object] = {}
+
+    def swap(self) -> None:
+        names = [each for each in self._present if str(each).startswith("thread.local.")]
+        # A name has the address of its object, which may have been freed, and then be reused.
+        live = {name: each for name, each in self._saved.items() if getweakrefcount(each)}
+        self._saved = {name: self._present.pop(name) for name in names}
+        self._present.update(live)
+
+    def clear(self) -> None:
+        self._saved.clear()
+
+
+class _LocalsByKey:
+    """Later, the thread's state has ``threading_local_key`` and ``threading_local_sentinel``."""
+
+    def __init__(self) -> None:
+        self._present = (ctypes.c_void_p * 2).from_address(_thread_state() + _offset_of_key())
+        self._saved: list[Any] = [None, None]
+
+    def swap(self) -> None:
+        present = self._present[:]
+        self._present[:] = self._saved
+        self._saved = present
+
+    def clear(self) -> None:
+        while self._saved:
+            _release(self._saved.pop())
+
+
+@cache
+def _offset_of_key() -> int:
+    probe = threading.local()
+    dicts = (each for each in gc.get_referents(probe) if isinstance(each, dict))
+    key = next(key for each in dicts for key in each)
+    offsets = count(0, ctypes.sizeof(ctypes.c_void_p))
+    state = _thread_state()
+    return next(e for e in offsets if ctypes.c_void_p.from_address(state + e).value == id(key))
+
+
+class ThreadStates:
+    """The simulated threads of the calling thread. ``present`` is the one that runs, if any."""
+
+    def __init__(self, patches: Patches) -> None:
+        self.present: ThreadState | None = None
+        self.identifiers = count(1)
+        home = real_thread_id()
+
+        def get_ident() -> int:
+            real: int = real_thread_id()
+            return real if real != home or self.present is None else self.present.ident
+
+        def main_thread() -> threading.Thread:
+            is_simulated = real_thread_id() == home and self.present is not None
+            return self.present.main if self.present and is_simulated else real_main_thread()
+
+        real_main_thread = threading.main_thread
+        patches.redirect(_GET_IDENT, get_ident)
+        patches.set(threading, main_thread=main_thread)
+
+
+class ThreadState:
+    """What a ``thread`` has of its own. Without one, it is the ``main`` thread of a process.
+
+    ``loop`` is the event loop in which it is suspended, or None.
+    """
+
+    def __init__(self, states: ThreadStates, thread: threading.Thread | None = None) -> None:
+        self._states = states
+        self.ident = next(states.identifiers)
+        if thread is None:
+            self.main = self.thread = threading.Thread(name="MainThread", daemon=False)
+        else:
+            self.main = threading.main_thread()
+            self.thread = thread
+            _start_and_finish(thread)
+        vars(self.thread)["_ident"] = self.ident
+        vars(threading)["_active"][self.ident] = self.thread
+        self._locals = _LocalsByKey() if sys.version_info >= (3, 13) else _LocalsInDict()
+        self.loop: Any = None
+        self._task: Any = None
+        self._hooks: Any = (None, None)
+
+    @contextmanager
+    def running(self) -> Iterator[None]:
+        """Make it the state of the real thread during the block."""
+        outer = self._states.present
+        self._swap()
+        self._states.present = self
+        try:
+            yield
+        finally:
+            self._states.present = outer
+            self._swap()
+
+    def _swap(self) -> None:
+        loop = asyncio._get_running_loop()
+        task = loop and asyncio.current_task(loop)
+        hooks = sys.get_asyncgen_hooks()
+        if loop and task:
+            asyncio._leave_task(loop, task)
+        asyncio._set_running_loop(self.loop)
+        if self._task:
+            asyncio._enter_task(self.loop, self._task)
+        sys.set_asyncgen_hooks(*self._hooks)
+        self.loop = loop
+        self._task = task
+        self._hooks = hooks
+        self._locals.swap()
+
+    def close(self) -> None:
+        """Forget the thread, which has ended."""
+        del vars(threading)["_active"][self.ident]
+        self._locals.clear()
+
+
+def _start_and_finish(thread: threading.Thread) -> None:
+    """Run an empty real thread for it, so that it can be joined after the simulation."""
+    with Patches() as patches:
+        patches.set(thread, run=lambda: None)
+        start_really(thread)
+        join_really(thread)

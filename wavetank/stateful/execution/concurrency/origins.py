@@ -1,0 +1,52 @@
+"""Finds the user's own lines that lead to a call, also from a library's thread or coroutine."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Sequence
+from types import FrameType
+from typing import NamedTuple
+
+from wavetank.stateful.runtime.callers import is_users_file
+from wavetank.stateful.user_code.call_sites import SourceLine
+
+_CALLBACK_RUNNER = asyncio.Handle._run.__code__
+
+
+class Origin(NamedTuple):
+    """The user's ``lines``, outermost first, and the name of the outermost ``function``.
+
+    ``stack`` also has the lines of libraries, which tell their calls apart.
+    """
+
+    lines: tuple[SourceLine, ...]
+    stack: tuple[SourceLine, ...]
+    function: str
+
+
+def origin_of(frames: Sequence[FrameType], inherited: Origin) -> Origin:
+    """Return the origin of what these frames do, outermost first.
+
+    If none is the user's, the lines are those that have started the thread or coroutine.
+    """
+    own = users_frames(frames)
+    stack = _source_lines(frames) or inherited.stack
+    coroutine = next((n for n, e in enumerate(frames) if e.f_code is _CALLBACK_RUNNER), 0)
+    if inherited.function and not users_frames(frames[coroutine:]):
+        return inherited._replace(stack=stack)
+    return Origin(_source_lines(own) or inherited.lines, stack, _function_name(own or frames))
+
+
+def users_frames(frames: Sequence[FrameType]) -> list[FrameType]:
+    """Return the frames that are neither a library's nor wavetank's."""
+    return [each for each in frames if is_users_file(each.f_code.co_filename)]
+
+
+def _function_name(frames: Sequence[FrameType]) -> str:
+    """Return the name of the outermost function that has one."""
+    names = (each.f_code.co_name for each in frames)
+    return next((each for each in names if each != "<lambda>"), "lambda")
+
+
+def _source_lines(frames: Sequence[FrameType]) -> tuple[SourceLine, ...]:
+    return tuple(dict.fromkeys(SourceLine(e.f_code.co_filename, e.f_lineno) for e in frames))

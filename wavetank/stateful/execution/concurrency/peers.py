@@ -1,0 +1,95 @@
+"""The two ends of a connection between the user's code and a simulated server."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from errno import ECONNRESET
+from functools import partial
+from os import strerror
+from typing import TYPE_CHECKING
+
+from wavetank.core.interception.connections import BufferedConnection
+
+if TYPE_CHECKING:
+    from wavetank.stateful.execution.concurrency.runtime import Runtime
+    from wavetank.stateful.execution.concurrency.tasks import Task
+
+_TLS_HANDSHAKE = b"\x16\x03"
+
+
+class ClientEnd(BufferedConnection):
+    """The client's end. Its first bytes start a task that runs ``serve`` with the other end."""
+
+    def __init__(
+        self, runtime: Runtime, address: tuple[str, int], serve: Callable[[Peer], object]
+    ) -> None:
+        super().__init__(address)
+        self.sent = bytearray()
+        self.is_closed = False
+        self._runtime = runtime
+        self._serve = partial(serve, Peer(runtime, self))
+        self._task: Task | None = None
+
+    def send(self, data: bytes) -> None:
+        """Send bytes. The server then acts for the caller."""
+        __tracebackhide__ = True
+        if self.has_ended or self.is_closed:
+            self.on_change()
+        elif self._task is None and data.startswith(_TLS_HANDSHAKE):
+            self._runtime.network.start_tls()
+        elif data:
+            self._task = self._runtime.hand_to_server(self._task, self._run_server)
+            self.sent += data
+
+    def close(self) -> None:
+        """Close the connection."""
+        self.is_closed = True
+
+    def _run_server(self) -> None:
+        __tracebackhide__ = True
+        try:
+            self._serve()
+        finally:
+            self.has_ended = True  # a client that is being ended is not woken
+        self.on_change()
+
+
+class Peer:
+    """The server's end. Its waits are simulated, and are no calls."""
+
+    def __init__(self, runtime: Runtime, client: ClientEnd) -> None:
+        self._runtime = runtime
+        self._client = client
+
+    @property
+    def is_closed(self) -> bool:
+        """Whether the client has closed the connection."""
+        return self._client.is_closed
+
+    @property
+    def has_input(self) -> bool:
+        """Whether ``receive`` would not wait."""
+        return bool(self._client.sent) or self.is_closed
+
+    def receive(self) -> bytes:
+        """Wait for the client's next bytes. There are none once it has closed the connection."""
+        __tracebackhide__ = True
+        self._runtime.wait(lambda: self.has_input)
+        data = bytes(self._client.sent)
+        self._client.sent.clear()
+        return data
+
+    def send(self, data: bytes) -> None:
+        """Send bytes, which arrive at once."""
+        if not (self.is_closed or self._client.has_ended):
+            self._client.deliver(data)
+
+    def reset(self) -> None:
+        """Break the connection."""
+        self._client.error = ConnectionResetError(ECONNRESET, strerror(ECONNRESET))
+        self._client.deliver(None)
+
+    def wait(self, is_ready: Callable[[], object], timeout: float | None = None) -> bool:
+        """Wait for a condition that a step of the model can make true. Return whether it is."""
+        __tracebackhide__ = True
+        return self._runtime.wait(is_ready, timeout, reads_model=True)

@@ -1,0 +1,304 @@
+"""Runs the threads, event loops and sockets of a procedure as tasks of its scheduler."""
+
+from __future__ import annotations
+
+import asyncio
+import gc
+import signal
+import ssl
+import subprocess
+import sys
+from collections.abc import Callable
+from contextlib import ExitStack
+from functools import cached_property
+from math import inf
+from multiprocessing.process import BaseProcess
+from threading import Thread
+from traceback import walk_stack
+from types import FrameType
+from typing import TYPE_CHECKING, Any, NoReturn, Self
+
+from wavetank.core.interception.event_loop import patch_event_loops
+from wavetank.core.interception.host_names import LOOPBACK, format_address
+from wavetank.core.interception.patches import Patches
+from wavetank.core.interception.polling import patch_polling
+from wavetank.core.interception.sockets import Sockets
+from wavetank.core.interception.thread_state import ThreadStates, real_thread_id
+from wavetank.core.interception.threads import patch_threads
+from wavetank.stateful.execution.concurrency.guarded_network import GuardedNetwork
+from wavetank.stateful.execution.concurrency.origins import Origin
+from wavetank.stateful.execution.concurrency.peers import ClientEnd, Peer
+from wavetank.stateful.execution.concurrency.swallowed import FailedAssertions
+from wavetank.stateful.execution.concurrency.tasks import Task, TaskKind
+from wavetank.stateful.execution.concurrency.thread_owners import (
+    forget_thread,
+    note_imported_modules,
+    possible_owners,
+)
+from wavetank.stateful.execution.scripts import is_test_failure
+from wavetank.stateful.execution.user_clock import MONOTONIC_ORIGIN
+from wavetank.stateful.runtime.callers import (
+    NotSimulated,
+    is_called_by_user,
+    is_importing,
+    is_users_file,
+    package_of,
+)
+
+if TYPE_CHECKING:
+    from wavetank.stateful.execution.execution import Execution
+    from wavetank.stateful.execution.rule_run import RuleRun
+
+CALLS_USERS_FUNCTIONS = True
+"""Gives a library's thread simulated time."""
+
+CONNECTION_COST = 30
+THREAD_COST = 6
+WAIT_COST = 1
+CERTIFICATES_COST = 250
+"""A library's typical work for each of these, as a number of etcd's small steps."""
+
+
+class Runtime(ExitStack):
+    """The ``Threads`` of one run of a procedure. Its ``patches`` last as long as that."""
+
+    shortest_poll = 0.0
+
+    def __init__(self, execution: Execution[Any], rule_run: RuleRun) -> None:
+        super().__init__()
+        self.patches = Patches()
+        self.network = GuardedNetwork(self, execution.allowed_addresses)
+        self._execution = execution
+        self._rule_run = rule_run
+        self._real_thread = real_thread_id()
+        self._connections: list[ClientEnd] = []
+        self._coroutines: dict[asyncio.Task[Any], Origin] = {}
+        self._assertions: FailedAssertions
+
+    def __enter__(self) -> Self:
+        patches = self.enter_context(self.patches)
+        if gc.isenabled():  # a finalizer would make its calls at a random moment of a later run
+            gc.disable()
+            patches.callback(gc.enable)
+        note_imported_modules()
+        sockets = Sockets(self, self.network)
+        sockets.patch(patches)
+        patch_threads(patches, self)
+        patch_polling(patches, sockets)
+        patch_event_loops(patches, sockets)
+        self._patch_process(patches)
+        self._assertions = FailedAssertions(patches, self._counts_assertions)
+        return self
+
+    def _patch_process(self, patches: Patches) -> None:
+        def before(owner: Any, name: str, notice: Callable[[FrameType], object]) -> None:
+            real = getattr(owner, name)
+
+            def call(*arguments: Any, **options: Any) -> Any:
+                __tracebackhide__ = True
+                notice(sys._getframe(1))
+                return real(*arguments, **options)
+
+            patches.set(owner, **{name: call})
+
+        def set_handler(number: int, handler: Any) -> Any:
+            """A client is a process of its own, which gets no signals."""
+            is_client = self._rule_run.running_clients and self.controls(sys._getframe(1))
+            return signal.getsignal(number) if is_client else real_set_handler(number, handler)
+
+        real_set_handler = signal.signal
+        patches.set(signal, signal=set_handler)
+        before(subprocess.Popen, "__init__", self._refuse_process)
+        before(BaseProcess, "start", self._refuse_process)
+        before(ssl.SSLContext, "load_verify_locations", self._count_certificates)
+        before(ssl.SSLContext, "set_default_verify_paths", self._count_certificates)
+
+    def _refuse_process(self, caller: FrameType) -> None:
+        """The standard library and modules that are being imported only probe the platform."""
+        __tracebackhide__ = True
+        frames = (frame for frame, _ in walk_stack(caller))
+        starter = next(each for each in frames if package_of(each) != "subprocess")
+        is_probe = package_of(starter) in ("platform", "uuid", "ctypes") or is_importing(caller)
+        if self.network.servers and self.controls(starter) and not is_probe:
+            self.refuse("starts a process, which wavetank cannot simulate; call a Python function")
+
+    def _count_certificates(self, caller: FrameType) -> None:
+        if not is_importing(caller):
+            self._rule_run.log.note_library_work(CERTIFICATES_COST)
+
+    # What is simulated.
+
+    def current_thread(self) -> object | None:
+        """Return the running task or the procedure's run, or None on another real thread."""
+        if real_thread_id() != self._real_thread:
+            return None
+        clients = self._rule_run.running_clients
+        return self._rule_run if clients is None else clients.running
+
+    def controls(self, caller: FrameType) -> bool:
+        """Return whether the procedure or one of its tasks runs this frame, outside any call."""
+        is_own = real_thread_id() == self._real_thread and self._rule_run.is_in_own_code
+        return is_own and is_called_by_user(caller)
+
+    @property
+    def is_guarded(self) -> bool:
+        """Whether the caller may use no real address, unless the test allows it."""
+        clients = self._rule_run.running_clients
+        is_client = clients is not None and clients.present.client != 0
+        return is_client or bool(self.network.servers)
+
+    def users_line(self) -> str:
+        """Return the prefix for an error, such as ``test_lock.py:12: ``."""
+        return f"{self.origin(sys._getframe(1)).lines[-1].position()}: "
+
+    def refuse(self, problem: str) -> NoReturn:
+        """End the test, because the caller does something that cannot be simulated."""
+        __tracebackhide__ = True
+        name = self._rule_run.scheduler.present.principal.name
+        self._rule_run.stop(NotSimulated(f"{self.users_line()}{name} {problem}"))
+
+    def origin(self, caller: FrameType) -> Origin:
+        """Return where the user's code has caused what the running task does in this frame."""
+        loop = asyncio._get_running_loop()
+        coroutine = asyncio.current_task(loop) if loop else None
+        inherited = self._coroutines.get(coroutine) if coroutine else None
+        return self._rule_run.scheduler.present.origin_at(caller, inherited)
+
+    # Threads.
+
+    @cached_property
+    def thread_states(self) -> ThreadStates:
+        """Gives the tasks their identities as threads."""
+        return ThreadStates(self.patches)
+
+    def monotonic(self) -> float:
+        """Return the time of an event loop."""
+        return self._execution.time.now + MONOTONIC_ORIGIN
+
+    def note_task(self, task: asyncio.Task[Any]) -> None:
+        """Remember the lines that have created a task of asyncio."""
+        if real_thread_id() == self._real_thread and self._execution.rule_run is self._rule_run:
+            self._coroutines[task] = self.origin(sys._getframe(1))
+
+    def wait(
+        self,
+        is_ready: Callable[[], object],
+        timeout: float | None = None,
+        *,
+        reads_model: bool = False,
+    ) -> bool:
+        """Let the other tasks run until ``is_ready()`` or the timeout. Return whether it is."""
+        __tracebackhide__ = True
+        rule_run = self._rule_run
+        rule_run.log.note_library_work(WAIT_COST)
+        seconds = inf if timeout is None else timeout
+        return rule_run.scheduler.block(is_ready, seconds, reads_model=reads_model)
+
+    def start(self, function: Callable[[], object]) -> None:
+        """Start a daemon thread of the running client."""
+        __tracebackhide__ = True
+        self.start_thread(Thread(target=function, daemon=True), lambda: None)
+
+    def start_thread(self, thread: Thread, on_end: Callable[[], object]) -> None:
+        """Run a thread as a task of the running client. It goes first."""
+        __tracebackhide__ = True
+        caller = sys._getframe(1)
+        scheduler = self._rule_run.scheduler
+        owners = list(possible_owners(scheduler.present.frames(caller)))
+
+        def run() -> None:
+            __tracebackhide__ = True
+            try:
+                thread.run()
+            except Exception as error:
+                self._handle_error_of(thread, error)
+            finally:
+                on_end()
+                if scheduler.present.is_ending:
+                    forget_thread(thread, owners)
+
+        self._rule_run.note_wait(caller)
+        self._rule_run.log.note_library_work(THREAD_COST)
+        scheduler.start_thread(thread, run, self.origin(caller))
+
+    def _handle_error_of(self, thread: Thread, error: Exception) -> None:
+        """An error in the user's function fails the test. A library's thread only ends."""
+        __tracebackhide__ = True
+        entry = error.__traceback__
+        while entry is not None and package_of(entry.tb_frame) in ("wavetank", "threading"):
+            entry = entry.tb_next
+        if entry is None or is_users_file(entry.tb_frame.f_code.co_filename):
+            raise error
+        if isinstance(error, AssertionError) or not is_test_failure(error):
+            raise error
+        library = package_of(entry.tb_frame)
+        self._rule_run.warn(library, f"has a thread of {library} that can end with an exception")
+
+    # Connections.
+
+    def listen(self, port: int, serve: Callable[[Peer], object]) -> None:
+        """Lead each connection to this port of the loopback address to a task with ``serve``."""
+        self.network.servers[format_address((LOOPBACK, port))] = serve
+
+    def connect(self, address: Any) -> ClientEnd | None:
+        """Return a connection to a simulated server, or None if a real one is allowed."""
+        __tracebackhide__ = True
+        return self.network.connect(address)
+
+    def open(
+        self, serve: Callable[[Peer], object], address: tuple[str, int] = (LOOPBACK, 0)
+    ) -> ClientEnd:
+        """Return a connection whose other end ``serve`` gets."""
+        self._rule_run.log.note_library_work(CONNECTION_COST)
+        self._connections.append(connection := ClientEnd(self, address, serve))
+        return connection
+
+    def hand_to_server(self, task: Task | None, serve: Callable[[], object]) -> Task:
+        """Let a connection's task, or a new one, act for the caller."""
+        __tracebackhide__ = True
+        if real_thread_id() != self._real_thread or not self._rule_run.is_in_own_code:
+            raise NotSimulated(_stray_connection("a simulated server"))
+        caller = sys._getframe(1)
+        self._rule_run.note_wait(caller)
+        scheduler = self._rule_run.scheduler
+        task = task or scheduler.add(TaskKind.CONNECTION, serve)
+        task.act_for(scheduler.present, self.origin(caller))
+        return task
+
+    # Failures.
+
+    def _counts_assertions(self) -> bool:
+        if real_thread_id() != self._real_thread or not self._rule_run.is_in_own_code:
+            return False
+        clients = self._rule_run.running_clients
+        return bool(self.network.servers) if clients is None else not clients.present.is_ending
+
+    def raise_if_swallowed(self) -> None:
+        """End the run if a library has caught a failed assertion, and gone on."""
+        __tracebackhide__ = True
+        if (error := self._assertions.swallowed_for_good()) is not None:
+            self._rule_run.stop(error)
+
+    def hidden_failure(self) -> BaseException | None:
+        """Return an error that the user's code has not seen, and that explains any later one."""
+        if address := self.network.stray_connection:
+            return NotSimulated(_stray_connection(address))
+        return self._assertions.take_unhandled(self._coroutines)
+
+    def end_process(self) -> None:
+        """End the tasks and the connections that the procedure has left."""
+        __tracebackhide__ = True
+        if self._rule_run.clients is not None:
+            self._rule_run.clients.abandon()
+        for connection in self._connections:
+            connection.has_ended = True
+        for coroutine in self._coroutines:
+            vars(coroutine.get_loop())["_exception_handler"] = lambda loop, context: None
+
+
+def _stray_connection(server: str) -> str:
+    return (
+        f"a request to {server} cannot be simulated: it comes from an invariant, from the "
+        "condition of run_until, or from a thread that was started before the procedure; read "
+        "self.state there, and create the library's client in the procedure"
+    )
