@@ -8,7 +8,13 @@ from kubernetes import client, config, dynamic, watch
 
 from tests.programs.libraries.machines import Kube
 from tests.stateful.apps import counterexample
-from tests.stateful.concurrency.machines import brief, failure_of, interruptions, machine_of, summary_of
+from tests.stateful.concurrency.machines import (
+    brief,
+    failure_of,
+    interruptions,
+    machine_of,
+    summary_of,
+)
 from wavetank.core.traces.trace_file import dump_trace, load_trace
 
 pytestmark = pytest.mark.slow

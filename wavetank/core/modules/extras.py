@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import sys
 from importlib.util import find_spec
 
 from wavetank.core.errors import BadInput
@@ -22,7 +21,7 @@ def require_package(feature: str, package: str, *also_needed: str) -> None:
 def require_extra(feature: str, extra: str) -> None:
     """Raise ``BadInput`` unless the packages of one of wavetank's extras are installed."""
     for package in _PACKAGES_OF_EXTRAS[extra]:
-        if package not in sys.modules and find_spec(package) is None:
+        if find_spec(package) is None:
             raise BadInput(
                 f"{feature} needs {package}, which is not installed: "
                 f"pip install 'wavetank[{extra}]'"

@@ -3,16 +3,18 @@
 from __future__ import annotations
 
 import os
+import socket
 import sys
-from _socket import socket
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager
 from functools import cache
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from types import FrameType
+from typing import Any
 from unittest.mock import patch
 
+from wavetank.core.interception.patches import Patches
 from wavetank.programs.serve.credentials import write_kubeconfig
 from wavetank.stateful.runtime.callers import NotSimulated, users_line
 
@@ -32,10 +34,10 @@ _MODULES_WITH_DEFAULT_LOCATION = tuple(
 
 
 @cache
-def _reserved_socket() -> socket:
+def _reserved_socket() -> socket.SocketType:
     """Return a socket that never listens, so that a request outside the simulation is refused."""
     while True:
-        reserved = socket()
+        reserved = socket.SocketType()
         reserved.bind((HOST, 0))
         if reserved.getsockname()[1] not in _PORTS_OF_REAL_SERVERS:
             return reserved
@@ -76,6 +78,20 @@ def request_outside_procedure(caller: FrameType) -> NotSimulated:
         f"{users_line(caller)}a library reaches the simulated server only from a @procedure; "
         "move this request into one, or use self.state, self.kubectl or self.etcd_client here"
     )
+
+
+def refuse_real_connections(patches: Patches) -> None:
+    """Explain why a connection to the address fails outside a procedure, unless that is done."""
+    if vars(socket.socket).get("connect") is not _connect:
+        patches.set(socket.socket, connect=_connect)
+
+
+def _connect(sock: socket.socket, address: Any) -> None:
+    __tracebackhide__ = True
+    if isinstance(address, tuple) and is_server_address(*address[:2]):
+        sock.close()
+        raise request_outside_procedure(sys._getframe())
+    socket.SocketType.connect(sock, address)
 
 
 @contextmanager

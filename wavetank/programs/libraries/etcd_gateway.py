@@ -36,7 +36,9 @@ _METHODS = {
 }
 """The method of gRPC for each path below ``/v3/``."""
 
-_OTHER_SERVICES = re.compile(r"/(v3|v3beta)/(auth|cluster|election|lock|maintenance)/|/v2/|/metrics")
+_OTHER_SERVICES = re.compile(
+    r"/v3(beta)?/(auth|cluster|election|lock|maintenance)/|/v2/|/metrics"
+)
 
 _CODES = {
     "INVALID_ARGUMENT": (3, 400),

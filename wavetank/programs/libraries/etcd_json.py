@@ -78,7 +78,7 @@ _RESPONSE_NAMES = {
 
 _FROM_ESCAPES = {0xDC00 + byte: 0x10FF00 + byte for byte in range(0x80, 0x100)}
 _TO_ESCAPES = {character: escape for escape, character in _FROM_ESCAPES.items()}
-"""The model has text. A byte that is no UTF-8 becomes one of the last characters, and sorts last."""
+"""The model has text, so a byte that is not UTF-8 becomes a private-use character."""
 
 
 class MalformedMessage(Exception):

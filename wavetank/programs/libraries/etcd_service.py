@@ -149,7 +149,7 @@ class EtcdService:
         )
 
     def answer(self, rpc: str, message: object) -> Message | Status | None:
-        """Answer one message of a method such as ``KV/Put``. None says that the connection breaks."""
+        """Answer a message of a method such as ``KV/Put``. With None, the connection breaks."""
         __tracebackhide__ = True
         if rpc not in _REQUESTS:
             return self._describe_cluster(rpc)

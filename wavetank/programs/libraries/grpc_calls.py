@@ -31,7 +31,7 @@ _REQUIRES_LEADER = ("hasleader", "true")
 
 
 class Method(NamedTuple):
-    """A stub's method: its ``path``, such as ``/etcdserverpb.KV/Put``, and what parses a response."""
+    """A stub's method: its ``path``, such as ``/etcdserverpb.KV/Put``, and its response parser."""
 
     path: str
     parse: Callable[[bytes], Any]
@@ -75,7 +75,7 @@ class ClientEnd:
         return self.status is not None or bool(connection.received) or connection.has_ended
 
     def take(self) -> Any:
-        """After a wait for news or for the deadline, return the next response, or None at the end."""
+        """Once there is news or the deadline has come, return a response, or None at the end."""
         from google.protobuf.json_format import ParseDict
 
         connection = self.connection

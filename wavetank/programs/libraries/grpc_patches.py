@@ -46,7 +46,9 @@ def _addresses_in(target: str) -> list[tuple[str, int]]:
     addresses = []
     for each in target.removeprefix("ipv4:").removeprefix("dns:").rpartition("/")[2].split(","):
         host, _, port = each.rpartition(":")
-        addresses.append((host.strip("[]"), int(port)) if port.isdecimal() else (each, _DEFAULT_PORT))
+        addresses.append(
+            (host.strip("[]"), int(port)) if port.isdecimal() else (each, _DEFAULT_PORT)
+        )
     return addresses
 
 

@@ -6,11 +6,7 @@ from wavetank.programs.libraries.calls import Calls
 from wavetank.programs.serve.handler import BadRequestError, IncomingRequest
 from wavetank.programs.serve.wire import RequestParser, encode_response
 
-_OTHER_PROTOCOLS = {
-    b"\x16\x03": ("TLS", "connect with http://, and without certificates"),
-    b"PRI * HTTP/2": ("HTTP/2", "use HTTP/1.1, or the package grpcio for gRPC"),
-}
-"""By their first bytes, the name of each and what to use instead."""
+_HTTP2_PREFACE = b"PRI * HTTP/2"
 
 
 def read_request(calls: Calls) -> IncomingRequest | None:
@@ -19,9 +15,8 @@ def read_request(calls: Calls) -> IncomingRequest | None:
     peer = calls.peer
     parser = RequestParser()
     while data := peer.receive():
-        for start, (protocol, advice) in _OTHER_PROTOCOLS.items():
-            if not parser.is_begun and data.startswith(start):
-                calls.refuse(protocol, advice)
+        if not parser.is_begun and data.startswith(_HTTP2_PREFACE):
+            calls.refuse("HTTP/2", "use HTTP/1.1, or the package grpcio for gRPC")
         parser.receive(data)
         try:
             if (request := parser.next()) is not None:

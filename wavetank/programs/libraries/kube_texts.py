@@ -6,10 +6,10 @@ import json
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from wavetank.model.apiserver.last_applied import LAST_APPLIED_ANNOTATION
 from wavetank.invariants.plurals import format_count, join_first
 from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.json_text import parse_json_object
+from wavetank.model.apiserver.last_applied import LAST_APPLIED_ANNOTATION
 from wavetank.model.apiserver.options import parse_query
 from wavetank.model.apiserver.rbac import AccessAttributes
 from wavetank.model.apiserver.watching import WatchEvent

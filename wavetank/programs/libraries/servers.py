@@ -10,6 +10,7 @@ from typing import Any
 from wavetank.programs.libraries.addresses import (
     as_default_cluster,
     kubeconfig_file,
+    refuse_real_connections,
     server_port,
     server_url,
     without_proxies,
@@ -20,10 +21,13 @@ from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.execution.user_clock import patches_of_test
 
 
-def address_named(name: str) -> str:
+def address_named(name: str, execution: Execution[Any]) -> str:
     """Return the value of ``api_url``, ``kubeconfig`` or ``etcd_url``."""
-    if name == "etcd_url" and ("grpc" in sys.modules or find_spec("grpc") is not None):
-        patch_grpc(patches_of_test())  # a channel may be created before the procedure
+    if (patches := patches_of_test()) is not None:
+        if name == "etcd_url" and ("grpc" in sys.modules or find_spec("grpc") is not None):
+            patch_grpc(patches)  # a channel may be created before the procedure
+        if execution.rule_run is None or execution.rule_run.runtime is None:
+            refuse_real_connections(patches)
     return kubeconfig_file() if name == "kubeconfig" else server_url()
 
 

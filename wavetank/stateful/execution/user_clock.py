@@ -164,3 +164,14 @@ def note_new_execution(execution: Execution[Any]) -> None:
     """Let the test's clock follow a machine from its construction on."""
     if clocks := _clocks.get(real_thread_id()):
         clocks[-1].follow(execution)
+
+
+def present_execution() -> Execution[Any] | None:
+    """Return the run whose clock this thread's code sees."""
+    clocks = _clocks.get(real_thread_id())
+    return clocks[-1]._executions[-1] if clocks and clocks[-1]._executions else None
+
+
+def patches_of_test() -> Patches | None:
+    """Return the patches that last as long as the test's clocks, if it has any."""
+    return _patches if _clocks else None
