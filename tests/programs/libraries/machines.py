@@ -2,7 +2,7 @@
 
 import json
 from base64 import b64decode, b64encode
-from contextlib import closing
+from contextlib import closing, contextmanager
 from http.client import HTTPConnection
 from urllib.parse import urlsplit
 
@@ -11,13 +11,15 @@ from tests.stateful.concurrency import machines
 CONFIG_MAPS = "/api/v1/namespaces/default/configmaps"
 
 
+@contextmanager
 def open_response(url, method, path, body=None, timeout=None):
     connection = HTTPConnection(urlsplit(url).netloc, timeout=timeout)
     media_type = "application/merge-patch+json" if method == "PATCH" else "application/json"
     text = body if isinstance(body, str | None) else json.dumps(body)
     with closing(connection):
         connection.request(method, path, text, {"Content-Type": media_type})
-        return connection.getresponse()
+        with connection.getresponse() as response:
+            yield response
 
 
 def request(url, method, path, body=None, timeout=None):

@@ -75,14 +75,13 @@ def test_an_own_attribute_wins_and_leaves_the_model_as_it_is():
 @pytest.mark.parametrize(
     ("body", "cause"),
     [
-        (lambda self: self.api_url and self.run_for(1), "no request reached self.api_url"),
-        (lambda self: self.send("GET", "/version") and self.run_for(1), "no request reached"),
-        (lambda self: self.write("1"), "was accepted: patch configmaps/a: 404 NotFound"),
+        (lambda self: self.post("maintenance/status"), "no request reached self.etcd_url"),
+        (lambda self: self.put("", "1"), "was accepted: put =1: etcdserver: key is not provided"),
     ],
 )
 def test_a_test_without_an_accepted_request_is_undecided(body, cause):
     with pytest.raises(NothingTested, match=cause):
-        summary_of(body, Kube)
+        summary_of(body, Etcd)
 
 
 def test_a_write_that_is_always_invalid_gets_a_warning():

@@ -53,7 +53,9 @@ def test_the_with_statement_of_etcd3gw_goes_on_without_the_lock():
 
 def test_its_lock_excludes_unless_a_pause_outlasts_the_lease():
     assert "schedules" in summary_of(two_deposits(after_acquiring, pause=0), Etcd)
-    assert "pause" in interruptions(failure_of(two_deposits(after_acquiring), Etcd))
+    with pytest.raises((AssertionError, etcd3gw.exceptions.Etcd3Exception)) as caught:
+        summary_of(two_deposits(after_acquiring), Etcd)
+    assert "which outlasts lease" in brief(caught.value.wavetank_trace, "Cause")
 
 
 def two_jobs(seconds):
@@ -144,7 +146,9 @@ def test_a_watch_can_break():
         with suppress(grpc.RpcError):
             next(responses)
         if responses.is_active() and self.etcd_client().put("a", "1"):
-            next(responses)
+            with suppress(grpc.RpcError):
+                next(responses)
+            assert responses.is_active()
 
     trace = failure_of(follow, Etcd, lost_replies=True)
     assert interruptions(trace) == ["broken watch"]
@@ -168,10 +172,11 @@ def test_the_events_of_a_watch_wait_while_its_client_is_cut_off():
 
 def test_a_request_meets_the_faults_of_its_machine():
     class Crashing(Etcd):
-        faults = {"crash": 2}
+        faults = {"crash": 1}
 
     def write(self):
+        began = time.monotonic()
         assert self.put("a", "1") == 200
-        assert self.put("a", "2") == 200
+        assert time.monotonic() == began
 
-    assert "failed: etcdserver: request timed out" in brief(failure_of(write, Crashing), "Calls")
+    assert "crashes" in brief(failure_of(write, Crashing), "Calls")

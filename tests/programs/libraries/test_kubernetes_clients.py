@@ -54,7 +54,7 @@ def counting(add):
 def test_a_patch_without_a_version_loses_an_update_and_its_trace_passes_once_repaired():
     versions = [add_by_patch]
     machine = machine_of(lambda self: counting(versions[-1])(self), Kube)
-    trace = load_trace(dump_trace(counterexample(machine)))
+    trace = load_trace(dump_trace(counterexample(machine)), "trace")
     assert machine.replay_trace(trace).outcome == "same"
     versions.append(add_by_replace)
     assert machine.replay_trace(trace).outcome == "holds"
@@ -69,7 +69,7 @@ def test_a_replace_that_retries_a_conflict_loses_none():
     assert "complete: " in summary_of(counting(add_by_replace), Kube)
 
 
-def test_urllib3_sends_a_put_again_after_a_lost_reply_so_a_single_client_counts_twice():
+def test_urllib3_repeats_a_put_after_a_lost_reply_so_a_single_client_counts_twice():
     def count(self):
         self.prepare()
         add_by_replace()

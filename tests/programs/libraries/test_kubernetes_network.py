@@ -135,7 +135,7 @@ def test_a_watch_ends_at_its_timeout():
 
 
 class WithControlPlane(Kube):
-    control_plane = ControlPlaneConfig()
+    control_plane = ControlPlaneConfig(hosts=3)
     faults = {}
 
 

@@ -57,7 +57,7 @@ class Calls:
     @contextmanager
     def _making(self, name: str, target: str, contents: str) -> Iterator[CallRecord]:
         __tracebackhide__ = True
-        call_name = CallName(f"{name}()", (target,))
+        call_name = CallName(f"{name}({target})", (target,))
         with self._rule_run.making_call(call_name, sys._getframe()) as record:
             record.note_arguments([target], {})
             record.note_contents(contents)
@@ -75,8 +75,9 @@ class Calls:
     ) -> Outcome[T]:
         """Make a call such as ``api.get``, about the object or key ``target``.
 
-        If its request or reply is lost, either the connection breaks, or the server's ``timeout``
-        ends: that has the seconds and the outcome. The library may give up before then.
+        If its request or reply is lost, the connection breaks, either soon or after the seconds of
+        ``timeout``. A write, which has ``send_late``, then gets that outcome from the server
+        instead. The library may give up before then.
         """
         __tracebackhide__ = True
         slow_seconds, slow_outcome = timeout
@@ -85,7 +86,7 @@ class Calls:
             effect = "" if reply is None else f" (the server's reply was: {reply.text})"
             if self.peer.is_closed:
                 return Outcome(None, GIVEN_UP + effect, is_ok=False)
-            if seconds < slow_seconds:
+            if seconds < slow_seconds or send_late is None:
                 return Outcome(None, BROKEN_CONNECTION + effect, is_ok=False)
             return Outcome(slow_outcome.response, slow_outcome.text + effect, is_ok=False)
 

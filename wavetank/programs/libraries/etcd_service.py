@@ -141,7 +141,7 @@ class EtcdService:
         __tracebackhide__ = True
         return self.calls.request(
             f"etcd.{method}",
-            target,
+            printable(target),
             contents,
             send=send,
             send_late=send_late,
@@ -160,7 +160,7 @@ class EtcdService:
             status = Status("INVALID_ARGUMENT", str(error))
             self.calls.note_answer(method, failure(status))
             return status
-        contents = printable(request.sentence().removeprefix(f"{method} "))
+        contents = printable(_describe_request(method, request))
         send = partial(self._send, method, request, contents)
         send_late = None if is_read_only(request) else partial(send, is_late=True)
         return self.call(method, getattr(request, "key", ""), contents, send, send_late).response
@@ -229,6 +229,15 @@ class EtcdService:
     def has_leader(self) -> bool:
         """Return whether etcd is healthy."""
         return self._state.leader() is not None
+
+
+def _describe_request(method: str, request: OwnRequest) -> str:
+    match request:
+        case LeaseGrant():
+            return f"TTL {request.ttl} s"
+        case LeaseRevoke() | LeaseKeepAlive() | LeaseTimeToLive():
+            return str(request.id)
+    return request.sentence().removeprefix(f"{method} ")
 
 
 def printable(text: str) -> str:

@@ -101,7 +101,8 @@ class _Watches:
             take = partial(self._poll, watch_id)
             return self._calls.deliver("etcd.watch_events", self._open[watch_id][1], take).response
         try:
-            return self._handle(self._stream.next_request())
+            request = self._stream.next_request()
+            return [] if request is None else self._handle(request)
         except MalformedMessage as error:
             return Status("INVALID_ARGUMENT", str(error))
 
@@ -147,7 +148,7 @@ class _Watches:
             responses.append(WatchResponse(watch_id, canceled=True, compact_revision=compacted))
         return Outcome(responses, printable(describe_response(response)), is_ok=True)
 
-    def _handle(self, message: Message | None) -> list[WatchResponse] | Status | None:
+    def _handle(self, message: Message) -> list[WatchResponse] | Status | None:
         __tracebackhide__ = True
         call = self._service.call
         if (fields := field_of(message, "create_request")) is not None:

@@ -46,9 +46,10 @@ def _addresses_in(target: str) -> list[tuple[str, int]]:
     addresses = []
     for each in target.removeprefix("ipv4:").removeprefix("dns:").rpartition("/")[2].split(","):
         host, _, port = each.rpartition(":")
-        addresses.append(
-            (host.strip("[]"), int(port)) if port.isdecimal() else (each, _DEFAULT_PORT)
-        )
+        if port.isdecimal():
+            addresses.append((host.strip("[]"), int(port)))
+        else:
+            addresses.append((each, _DEFAULT_PORT))
     return addresses
 
 

@@ -69,9 +69,8 @@ class RunBackend:
         """The cluster stores a Secret as it is written, since the library may read it back."""
         data = parse_json_object(f'{{"body":{body}}}')
         if data is not None:
-            self._execution.kubectl.secrets.write_over(
-                None, data["body"], self.plane.config.objects
-            )
+            secrets = self._execution.kubectl.secrets
+            secrets.write_over(None, data["body"], self.plane.config.objects)
 
     def _catch_up(self) -> None:
         """A healthy API server has seen the earlier writes by the time that a request arrives."""

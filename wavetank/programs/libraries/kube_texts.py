@@ -1,4 +1,4 @@
-"""The texts of a library's Kubernetes requests, responses and events. None has a Secret's values."""
+"""The texts of a library's Kubernetes requests, responses and events. They hide Secrets."""
 
 from __future__ import annotations
 

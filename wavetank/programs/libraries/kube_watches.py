@@ -1,4 +1,4 @@
-"""Streams a Kubernetes watch to a library. Each delivery is a call, at which the watch can break."""
+"""Streams a Kubernetes watch to a library. Each delivery is a call, at which it can break."""
 
 from __future__ import annotations
 

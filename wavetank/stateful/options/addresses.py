@@ -29,7 +29,7 @@ _NEEDS_WORKLOAD = re.compile(r"(?i)\bweb\b|pod|deployment|replica|service|endpoi
 
 
 def reads_address(machine: MachineClass) -> bool:
-    """Return whether a class plainly reads one of its addresses. Only a run shows any other read."""
+    """Return whether a class plainly reads one of its addresses. Only a run shows other reads."""
     classes = [each for each in machine.__mro__ if not is_library_class(each)]
     names = {name for name in ADDRESSES if hasattr(machine, name)}
     names.difference_update(*map(vars, classes))
