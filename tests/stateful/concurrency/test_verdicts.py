@@ -218,11 +218,11 @@ def steps():
     yield
 
 
-async def coroutine():
-    pass
+async def async_steps():
+    yield
 
 
-@pytest.mark.parametrize("function", [steps, coroutine])
+@pytest.mark.parametrize("function", [steps, async_steps])
 def test_a_client_whose_code_never_runs_is_an_error(function):
     machine = machine_of(lambda self: self.concurrently(lambda: function()))()
     with pytest.raises(BadInput, match=f"client 1 only calls {function.__name__}, which has yield"):
