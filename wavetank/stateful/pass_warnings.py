@@ -28,6 +28,9 @@ PLAIN_TEST_ATTRIBUTE = "_wavetank_plain_test"
 Gaps: TypeAlias = dict[str, str]
 """For each thing that a test has declared or called, why it has had no effect, or "" if it has."""
 
+NO_ACCEPTED_REQUEST = "no accepted request"
+"""The key of the gap of a test that reads an address. It makes the test undecided."""
+
 
 class Undecided(str):
     """A cause that keeps a test from passing. It says what was not checked, and how to fix that.
