@@ -52,8 +52,11 @@ def counting(add):
 
 
 def test_a_patch_without_a_version_loses_an_update_and_its_trace_passes_once_repaired():
+    def go(self):
+        counting(versions[-1])(self)
+
     versions = [add_by_patch]
-    machine = machine_of(lambda self: counting(versions[-1])(self), Kube)
+    machine = machine_of(go, Kube)
     trace = load_trace(dump_trace(counterexample(machine)), "trace")
     assert machine.replay_trace(trace).outcome == "same"
     versions.append(add_by_replace)

@@ -155,8 +155,8 @@ def test_requests_go_through_a_replicated_etcd():
 def test_a_request_fails_while_etcd_has_no_quorum():
     def write(self):
         self.prepare()
-        self.hosts.power_off("cp2")
-        self.hosts.power_off("cp3")
+        self.hosts.shut_down("cp2")
+        self.hosts.shut_down("cp3")
         assert self.write("1") == 200
 
     calls = brief(failure_of(write, WithControlPlane), "Calls")

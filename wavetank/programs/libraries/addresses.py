@@ -7,10 +7,10 @@ import socket
 import sys
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager
-from functools import cache
+from functools import cache, lru_cache
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from types import FrameType
+from types import FrameType, ModuleType
 from typing import Any
 from unittest.mock import patch
 
@@ -25,12 +25,7 @@ _PORTS_OF_REAL_SERVERS = (2379, 6443)
 _PROXY_VARIABLES = ("http_proxy", "https_proxy", "all_proxy")
 
 _DEFAULT_LOCATION = "KUBE_CONFIG_DEFAULT_LOCATION"
-_MODULES_WITH_DEFAULT_LOCATION = tuple(
-    f"{package}.{module}"
-    for package in ("kubernetes", "kubernetes.aio", "kubernetes_asyncio")
-    for module in ("config", "config.kube_config")
-)
-"""These read ``KUBECONFIG`` only once, when they are imported."""
+"""The official clients and Patroni copy ``KUBECONFIG`` into this variable at their import."""
 
 
 @cache
@@ -100,10 +95,15 @@ def as_default_cluster() -> Iterator[None]:
     kubeconfig = kubeconfig_file()
     with ExitStack() as stack:
         stack.enter_context(_variables(KUBECONFIG=kubeconfig, KUBERNETES_SERVICE_HOST=None))
-        for name in sys.modules.keys() & _MODULES_WITH_DEFAULT_LOCATION:
-            module = sys.modules[name]
-            stack.enter_context(patch.object(module, _DEFAULT_LOCATION, kubeconfig, create=True))
+        for module in _modules_with_default_location(len(sys.modules)):
+            stack.enter_context(patch.object(module, _DEFAULT_LOCATION, kubeconfig))
         yield
+
+
+@lru_cache(maxsize=1)
+def _modules_with_default_location(_module_count: int) -> list[ModuleType]:
+    modules = (each for each in list(sys.modules.values()) if type(each) is ModuleType)
+    return [each for each in modules if _DEFAULT_LOCATION in vars(each)]
 
 
 def without_proxies() -> AbstractContextManager[None]:

@@ -216,7 +216,7 @@ class EtcdService:
         status = self.with_header({"header": {"revision": str(self.revision())}})
         status |= {"version": VERSION, "raftTerm": status["header"]["raft_term"]}
         if (node := self._state.group.node(self._answering_member())) is not None:
-            status["raftIndex"] = str(node.log.committed)
+            status["raftIndex"] = str(node.log.last_index)
         if leader := self._state.leader():
             status["leader"] = str(leader)
         else:
