@@ -12,7 +12,6 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from types import FrameType, ModuleType
 from typing import Any
-from unittest.mock import patch
 
 from wavetank.core.interception.patches import Patches
 from wavetank.programs.serve.credentials import write_kubeconfig
@@ -93,11 +92,17 @@ def _connect(sock: socket.socket, address: Any) -> None:
 def as_default_cluster() -> Iterator[None]:
     """During the block, lead a library's default configuration to the simulated server."""
     kubeconfig = kubeconfig_file()
-    with ExitStack() as stack:
-        stack.enter_context(_variables(KUBECONFIG=kubeconfig, KUBERNETES_SERVICE_HOST=None))
-        for module in _modules_with_default_location(len(sys.modules)):
-            stack.enter_context(patch.object(module, _DEFAULT_LOCATION, kubeconfig))
-        yield
+    usual = os.environ.get("KUBECONFIG", "~/.kube/config")
+    modules = _modules_with_default_location(len(sys.modules))
+    earlier = {each: vars(each)[_DEFAULT_LOCATION] for each in modules}
+    try:
+        for module in modules:
+            setattr(module, _DEFAULT_LOCATION, kubeconfig)
+        with _variables(KUBECONFIG=kubeconfig, KUBERNETES_SERVICE_HOST=None):
+            yield
+    finally:
+        for module in _modules_with_default_location(len(sys.modules)):  # also the new ones
+            setattr(module, _DEFAULT_LOCATION, earlier.get(module, usual))
 
 
 @lru_cache(maxsize=1)
