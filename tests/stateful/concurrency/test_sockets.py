@@ -120,10 +120,11 @@ def test_a_lost_update_is_found_with_the_clients_lines(reserved, client):
     assert f"read on line {line} and write on line {line + 1}" in brief(trace, "Cause")
 
 
-def test_a_pause_does_not_make_a_socket_time_out(reserved):
+@pytest.mark.parametrize("client", [add, lambda address: asyncio.wait_for(add_async(address), 5)])
+def test_a_pause_does_not_make_a_request_time_out(reserved, client):
     def go(self):
         serve_register(self, reserved)
-        self.concurrently(partial(add, reserved))
+        self.concurrently(partial(client, reserved))
         assert self.register == b"1"
 
     assert "complete: all" in summary_of(go)

@@ -145,6 +145,13 @@ def _selector_events(events: int) -> int:
     return (EVENT_READ if is_readable else 0) | (EVENT_WRITE if is_writable else 0)
 
 
+def defer_timers(loop: Any, seconds: float) -> None:
+    """Let no timer of a loop fire within that many seconds."""
+    earliest = loop.time() + seconds
+    for timer in loop._scheduled:  # that stays a heap
+        timer._when = max(timer._when, earliest)
+
+
 def uvloop_stand_ins() -> dict[str, Any]:
     """Return replacements for the names of uvloop, whose loop would wait in C, in real time."""
     return {

@@ -27,6 +27,9 @@ _GET_IDENT = BuiltInFunction(_thread.get_ident)
 real_thread_id = _GET_IDENT.real
 """Returns the identifier of the real thread."""
 
+_identifiers = count(1)
+"""None is used twice, so a cache by thread has nothing from an earlier simulation."""
+
 _thread_state = ctypes.PYFUNCTYPE(ctypes.c_void_p)(("PyThreadState_Get", ctypes.pythonapi))
 _thread_dict = ctypes.PYFUNCTYPE(ctypes.c_void_p)(("PyThreadState_GetDict", ctypes.pythonapi))
 _release = ctypes.PYFUNCTYPE(None, ctypes.c_void_p)(("Py_DecRef", ctypes.pythonapi))
@@ -82,7 +85,6 @@ class ThreadStates:
 
     def __init__(self, patches: Patches) -> None:
         self.present: ThreadState | None = None
-        self.identifiers = count(1)
         home = real_thread_id()
 
         def get_ident() -> int:
@@ -106,7 +108,7 @@ class ThreadState:
 
     def __init__(self, states: ThreadStates, thread: threading.Thread | None = None) -> None:
         self._states = states
-        self.ident = next(states.identifiers)
+        self.ident = next(_identifiers)
         if thread is None:
             self.main = self.thread = threading.Thread(name="MainThread", daemon=False)
         else:

@@ -4,24 +4,35 @@ from __future__ import annotations
 
 import os
 import random
+import sys
 import uuid
 from collections.abc import Iterator
 from contextlib import contextmanager
 from types import SimpleNamespace
+from typing import Any
+
+from wavetank.core.interception.patches import Patches
+from wavetank.stateful.runtime.callers import is_importing
 
 
 @contextmanager
 def repeatable_randomness(seed: int) -> Iterator[None]:
-    """Seed ``random``, as Hypothesis does for a test case, and also ``uuid.uuid4``.
+    """Seed ``random``, as Hypothesis does for a test case, each new ``Random``, and ``uuid``.
 
     Only the module ``uuid`` gets a seeded ``os.urandom``, so keys and tokens stay random.
     """
-    previous = vars(uuid)["os"]
-    state = random.getstate()
-    random.seed(seed)
-    vars(uuid)["os"] = SimpleNamespace(**vars(os) | {"urandom": random.Random(seed).randbytes})
-    try:
+    entropy = random.Random(seed)
+    seeds = random.Random(seed)
+    real_seed = random.Random.seed
+
+    def seed_generator(generator: random.Random, a: Any = None, version: int = 2) -> None:
+        is_fresh = a is None and not is_importing(sys._getframe())  # only the first run imports
+        real_seed(generator, seeds.getrandbits(64) if is_fresh else a, version)
+
+    with Patches() as patches:
+        patches.callback(random.setstate, random.getstate())
+        random.seed(seed)
+        patches.set(random.Random, seed=seed_generator)
+        patches.set(uuid, os=SimpleNamespace(**vars(os) | {"urandom": entropy.randbytes}))
+        patches.set(uuid, _generate_time_safe=None, _last_timestamp=None, _node=1)  # for uuid1
         yield
-    finally:
-        vars(uuid)["os"] = previous
-        random.setstate(state)

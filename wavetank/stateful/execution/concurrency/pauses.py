@@ -95,8 +95,8 @@ class Pauses:
             if each.client != call.client and self._execution.time.now <= each.end:
                 each.waits.setdefault(call.stack, call)
 
-    def end_due(self) -> None:
-        """End the absences that are over."""
+    def end_due(self) -> list[int]:
+        """End the absences that are over. Return the clients whose pauses have ended."""
         now = self._execution.time.now
         pauses = self._active_by(Interruption.PAUSE)
         if pauses and self._limit is None and self._is_too_costly(pauses[0]):
@@ -104,6 +104,7 @@ class Pauses:
                 each.cut_short(now)
         for each in [each for each in self.active if each.end <= now]:
             self._end(each)
+        return [each.client for each in pauses if each not in self.active]
 
     def end_all(self) -> None:
         """End them all, since the run has ended."""

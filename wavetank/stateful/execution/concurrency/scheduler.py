@@ -55,6 +55,9 @@ MAX_POLLED_SECONDS = 600
 REAL_THREAD_PAUSES = (0.001, 0.01, 0.1, 0.4, 0.5)
 """The real seconds for which real threads may still end what looks like a deadlock."""
 
+TIMEOUT_DELAY = 2**-10
+"""A timeout that has expired in a pause fires this long after it, if the response has not come."""
+
 _RENEWAL = "etcd.lease_keep_alive"
 
 
@@ -346,7 +349,8 @@ class Scheduler:
         successor = self._successor
         self._successor = None
         while time.now < self._stop_at:
-            self.pauses.end_due()
+            for client in self.pauses.end_due():
+                self._defer_timeouts(client, 0)
             is_handed_over = successor is not None and successor is not self._looking
             if self._conditions() and not is_handed_over:
                 time.step_until(self._have_all_woken, time.now)
@@ -677,7 +681,6 @@ class Scheduler:
         if actual.event is Interruption.PAUSE:
             self.pauses.begin(Interruption.PAUSE, task.client, actual.place.pause)
             held += (each for each in self._queue if each.client == task.client and each != task)
-            self._hold_sender(actual.place.pause)
         else:
             self._switched_from = task
         for each in held:
@@ -685,12 +688,11 @@ class Scheduler:
             self._move_to_end(each)
         self._suspend_at(planned.place.when)
 
-    def _hold_sender(self, seconds: float) -> None:
-        """A blocking socket's timeout does not run while its own client is held up."""
-        sender = self.present.sender
-        is_in_loop = sender is not None and sender.thread is not None and sender.thread.loop
-        if sender is not None and sender.wait is not None and not is_in_loop:
-            sender.wait.deadline += seconds
+    def _defer_timeouts(self, client: int, seconds: float) -> None:
+        """Let no request time out only because its own client is held up for so much longer."""
+        for task in self._queue:
+            if task.client == client and task.sender is not None:
+                task.sender.defer_timeouts(self._execution.time.now, seconds + TIMEOUT_DELAY)
 
     def _check_progress(self, call: CallRecord, caller: FrameType) -> None:
         """Slow down a task that spins, and end the run if no client would ever finish."""
@@ -704,7 +706,7 @@ class Scheduler:
             if not task.is_background:
                 self._stop_if_stuck(caller)
         if seconds := self._spins.seconds_for(principal, call):
-            self._hold_sender(seconds)
+            self._defer_timeouts(task.client, seconds)
             self._move_to_end(task)
             self._suspend(Wait(now + seconds))
 

@@ -16,6 +16,7 @@ from types import AsyncGeneratorType, FrameType, GeneratorType
 from attrs import define
 
 from wavetank.core.errors import BadInput
+from wavetank.core.interception.event_loop import defer_timers
 from wavetank.core.interception.thread_state import ThreadState
 from wavetank.stateful.execution.concurrency.origins import Origin, origin_of, users_frames
 from wavetank.stateful.execution.unwinding import Unwind
@@ -149,8 +150,8 @@ class Task:
 
     @property
     def is_librarys_thread(self) -> bool:
-        """Whether it is a thread, and is suspended outside the user's code."""
-        frame = self._greenlet.gr_frame
+        """Whether it is a thread, and is outside the user's code."""
+        frame = sys._getframe() if self.is_current else self._greenlet.gr_frame
         return self.kind is TaskKind.THREAD and not (frame and users_frames(self.frames(frame)))
 
     def act_for(self, sender: Task, origin: Origin) -> None:
@@ -215,6 +216,14 @@ class Task:
         finally:
             if self.thread is not None and self.has_ended:
                 self.thread.close()
+
+    def defer_timeouts(self, now: float, seconds: float) -> None:
+        """Let neither its wait nor a timer of its event loop end within that many seconds."""
+        if self.wait is not None and self.wait.is_local:
+            self.wait.deadline = max(self.wait.deadline, now + seconds)
+        loop = asyncio._get_running_loop() if self.thread is None else self.thread.loop
+        if loop is not None:
+            defer_timers(loop, seconds)
 
     def note_overtaken(self) -> None:
         """Record that it has been interrupted."""
