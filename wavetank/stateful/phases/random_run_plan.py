@@ -22,6 +22,9 @@ SHARE_WITH_RULES = 0.75
 MAX_PODS_FOR_ALL_RUNS = 20
 """Pods above which there are fewer random runs of the whole cluster, in proportion."""
 
+LIBRARY_WORK_IN_RANDOM_RUNS = 12_000
+"""By default, the work of client libraries after which there are no further random runs."""
+
 
 @define
 class RandomRunPlan:
@@ -31,12 +34,23 @@ class RandomRunPlan:
     - ``whole_cluster_share``: the share of ``max_examples`` that runs of the whole cluster get.
     - ``default_share``: the share that they get of the default ``max_examples``.
     - ``wants_sequences``: whether the present ones are sequences of the user's rules.
+    - ``library_work``: that of the first call of a procedure which has had any.
     """
 
     slice: str = ""
     whole_cluster_share: float = 1.0
     default_share: float = 1.0
     wants_sequences: bool = False
+    library_work: int = 0
+
+    def note_library_work(self, work: int) -> None:
+        """Record what the libraries have computed in a call of a procedure."""
+        self.library_work = self.library_work or work
+
+    def share_of_default(self, runs: int) -> float:
+        """Return the share of the default number of runs that the test makes."""
+        affordable = LIBRARY_WORK_IN_RANDOM_RUNS / max(self.library_work, 1)
+        return min(self.default_share, affordable / runs)
 
     def follow_timelines(self, totals: MachineTotals, *, checks_alike: bool) -> None:
         """Make fewer runs, and keep them on the slice, if they check only what timelines do."""
