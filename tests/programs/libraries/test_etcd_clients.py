@@ -159,8 +159,9 @@ def test_the_events_of_a_watch_wait_while_its_client_is_cut_off():
 
     def reader(self):
         began = time.monotonic()
-        next(each for each in watch_a(self) if each.events)
-        delays.add(round(time.monotonic() - began))
+        with suppress(grpc.RpcError):
+            next(each for each in watch_a(self) if each.events)
+            delays.add(round(time.monotonic() - began))
 
     def follow(self):
         self.etcd_client().put("a", "1")

@@ -3,6 +3,7 @@
 import time
 from contextlib import suppress
 from http.client import HTTPException
+from itertools import product
 
 import pytest
 
@@ -60,23 +61,21 @@ def test_a_procedure_is_killed_between_two_requests():
     assert interruptions(failure_of(write_twice, Kube, restart_after=1)) == ["kill"]
 
 
-def test_a_request_that_its_client_gives_up_during_a_cut_off_takes_no_effect_later():
+def test_a_request_in_a_cut_off_hangs_or_breaks_with_or_without_its_effect():
     seen = set()
 
     def write(self):
         def client():
-            with suppress(TimeoutError):
+            try:
                 self.write("1", timeout=2)
-                return
-            before = self.stored()
-            time.sleep(20)
-            seen.add((before, self.stored()))
+            except OSError as error:
+                seen.add((type(error), self.stored()))
 
         self.prepare()
         self.concurrently(client, pause=0, cut_off=10)
 
     summary_of(write, Kube)
-    assert seen == {("0", "0"), ("1", "1")}
+    assert seen == set(product((TimeoutError, ConnectionResetError), "01"))
 
 
 def test_the_events_of_a_watch_wait_while_its_client_is_cut_off():
@@ -85,18 +84,19 @@ def test_the_events_of_a_watch_wait_while_its_client_is_cut_off():
     def follow(self):
         def reader():
             began = time.monotonic()
-            next(self.watch(version, 60))
-            delays.add(round(time.monotonic() - began))
+            with suppress(OSError):
+                next(self.watch(version, 60))
+                delays.add(round(time.monotonic() - began))
 
         def writer():
             time.sleep(1)
-            self.write("1")
+            write_until_it_succeeds(self, "1")
 
         version = self.prepare()
         self.concurrently(reader, writer, pause=0, cut_off=10)
 
     summary_of(follow, Kube)
-    assert min(delays) == 1 and max(delays) == 11
+    assert min(delays) == 1 and max(delays) >= 11
 
 
 def test_a_watch_breaks_in_three_ways_and_stays_expired_until_a_new_list():

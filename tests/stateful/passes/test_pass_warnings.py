@@ -170,10 +170,13 @@ PLAIN_TESTS = {
     "cluster.kubectl.patch('deployment/db', {'spec': {'strategy': {'$retainKeys': ['type'], "
     "'type': 'Recreate'}}})": (PASSES, ""),
     "cluster.claim(requests_succeed('db', within=90))\ncluster.kubectl.scale('db', 0)\n"
-    "cluster.run_for(30)": (WARNS, "false for 30 s, so its deadline is undecided"),
-    "cluster.kubectl.scale('db', 0)\nassert cluster.state.serving_pods('db')": (WARNS, "no time"),
+    "cluster.run_for(30)": (FAILS, "the test ends at 30 s, and the cluster then plays on"),
     "cluster.kubectl.scale('db', 0)\nassert cluster.state.get('Deployment', 'db')": (PASSES, ""),
     "cluster.run_for(9)\ncluster.claim(requests_succeed('db'))": (WARNS, "no step follows the"),
+    "cluster.kubectl.scale('db', 2)\ncluster.claim(requests_succeed('web'))": (PASSES, ""),
+    "cluster.claim(requests_succeed('db'))\ncluster.kubectl.cordon('n1')\ncluster.run_for(9)\n"
+    "with cluster.unchecked():\n"
+    "    cluster.kubectl.scale('db', 0)\n    cluster.run_for(1)": (PASSES, ""),
     "cluster.kubectl.set_image('db', 'db:v1')": (PASSES, ""),
     "assert not cluster.kubectl.set_image('db', 'db:v1')": (PASSES, ""),
     "cluster.run_until(lambda: False, within=1)": (WARNS, "run_until timed out"),
@@ -200,6 +203,16 @@ PLAIN_TESTS = {
     "assert all(pod.status.ready for pod in pods)": (FAILS, r"test_it.py:\d+ never matched"),
     "def pods(): return cluster.state.objects('Pod', labels={'app': 'wbe'})\n"
     "for pod in pods():\n    assert pod.status.ready": (FAILS, "never matched"),
+    "def check(pod): assert pod.status.ready\n"
+    "for pod in cluster.state.objects('Pod', labels={'app': 'wbe'}):\n    check(pod)": (
+        FAILS,
+        "never matched",
+    ),
+    "assert len(cluster.state.objects('Pod', labels={'app': 'wbe'})) < 1": (PASSES, ""),
+    "assert (not cluster.state.nodes, 'no nodes')": (FAILS, "remove the parentheses"),
+    "assert [node.kind == 'Pod' for node in cluster.state.nodes]": (FAILS, r"use all\(\)"),
+    "cluster.state.clock < 0 or len(cluster.state.nodes) > 9": (FAILS, "add assert"),
+    "cluster.state.clock < 0 or cluster.run_for(1)": (PASSES, ""),
     "for pod in cluster.state.objects('Pod', labels={'app': 'old'}):\n    pytest.fail('left')": (
         PASSES,
         "",
@@ -281,6 +294,8 @@ def test_a_plain_test_never_passes_a_mistake_in_silence(tmp_path):
 
 
 MODULE_CLAIMS = """
+from hypothesis import settings
+
 SHARED = [requests_succeed("web")]
 forgotten = requests_succeed("db")
 
@@ -295,6 +310,7 @@ class Shop(StopBase):
     check_model = False
 
 TestShop = Shop.TestCase
+TestShop.settings = settings(TestShop.settings, database=None)  # a stored failure has no summary
 """
 
 

@@ -122,6 +122,10 @@ class Calls:
     def refuse(self, feature: str, advice: str) -> NoReturn:
         """End the test, because a library needs something that is not simulated."""
         __tracebackhide__ = True
+        problem = f"{self.users_line()}{feature} is not simulated; {advice}"
+        self._rule_run.stop(NotSimulated(problem))
+
+    def users_line(self) -> str:
+        """Return the line that has led to the request, as in ``test_lock.py:12: ``."""
         assert self._rule_run.runtime is not None
-        line = self._rule_run.runtime.users_line()
-        self._rule_run.stop(NotSimulated(f"{line}{feature} is not simulated; {advice}"))
+        return self._rule_run.runtime.users_line()

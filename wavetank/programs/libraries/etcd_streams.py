@@ -178,6 +178,7 @@ class _Watches:
         if isinstance(watch, EtcdError):
             is_empty = watch.error == EMPTY_WATCH_RANGE
             return self._rejected(watch.error) if is_empty else failure(status_of(watch))
+        watch._name = f"{self._calls.users_line()}the watch"
         watch_id = request.watch_id or self._unused_id()
         self._open[watch_id] = watch, printable(request.key)
         created = WatchResponse(watch_id, created=True, revision=self._service.revision())

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import re
 from functools import partial
+from math import inf
 from typing import Any, TypeAlias
 
 from wavetank.model.api.json_text import parse_json_object
@@ -27,7 +29,7 @@ from wavetank.programs.serve.handler import (
 )
 from wavetank.programs.serve.wire import encode_response
 from wavetank.stateful.clients.kubectl.requests import inform_admission
-from wavetank.stateful.clients.network import SLOW_FAILURE_SECONDS
+from wavetank.stateful.clients.network import SLOW_FAILURE_SECONDS, events_get_through
 from wavetank.stateful.execution.concurrency.peers import Peer
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.pass_warnings import note_gap
@@ -38,6 +40,9 @@ _INVALID_REQUEST_CODES = (400, 415, 422)
 """These say that a request is wrong at any moment."""
 
 _NOT_IMPLEMENTED = 501
+
+_DISCOVERY_PATH = re.compile(r"/(api|apis|openapi)(/|$)")
+"""A request for such a document is no call. A client sends dozens, whose order does not matter."""
 
 
 class KubeServer:
@@ -56,6 +61,12 @@ class KubeServer:
         path, _, query = request.target.partition("?")
         access = request_attributes(request.method, path, query)
         backend = RunBackend(self._execution)
+        if _DISCOVERY_PATH.match(access.path):
+            events_get_through(self._execution, inf)
+            document = handle_request(backend, request)
+            assert isinstance(document, ServerResponse)
+            peer.send(encode_response(document, keeps=False, is_head=request.method == "HEAD"))
+            return
         send = partial(self._answer, calls, access, request)
         send_late = partial(send, RunBackend(self._execution, timeout=0))
         timed_out: Answer = Outcome(from_model_response(TIMED_OUT), "504 Timeout", is_ok=False)

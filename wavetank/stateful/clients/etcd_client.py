@@ -61,8 +61,10 @@ from wavetank.model.etcd.validation import request_validation_error
 from wavetank.model.etcd.watch_stream import WatchCreate, WatchResponse, is_empty_watch_range
 from wavetank.model.semantic_types import MemberId
 from wavetank.stateful.clients.network import Request, events_get_through, watch_break
-from wavetank.stateful.clients.stale_reads import stale_reply
+from wavetank.stateful.clients.stale_reads import slowest_member, stale_reply
+from wavetank.stateful.clients.watch_problems import ended_watch, leaderless_watch
 from wavetank.stateful.execution.execution import Execution
+from wavetank.stateful.execution.scripts import WatchProblem
 from wavetank.stateful.runtime.rule_calls import ClientCall, rule_call, rule_calls
 from wavetank.stateful.runtime.seconds import is_duration
 from wavetank.stateful.user_code.call_sites import method_of
@@ -154,6 +156,7 @@ class EtcdClient:
         self._endpoint = endpoint
         self._timeout = timeout
         self._is_late = False
+        execution.follower_lag.follow(execution)
 
     def put(
         self,
@@ -272,7 +275,9 @@ class EtcdClient:
         number = self._state.watched + 1
         self._execution.advance(OpenOwnWatch(self._name, server, f"t{number}", request), as_is=True)
         self._execution.follower_lag.note_current(server)
-        return EtcdWatch(self, number, resumes=resume, requires_leader=require_leader)
+        watch = EtcdWatch(self, number, resumes=resume, requires_leader=require_leader)
+        self._execution.calls.note_watch(watch)
+        return watch
 
     @property
     def _state(self) -> EtcdState:
@@ -334,11 +339,10 @@ class EtcdClient:
     ) -> Reply | None:
         """Send a request as the model's client ``name``. Return None if it times out."""
         execution = self._execution
-        if not is_read_only(request):
-            execution.follower_lag.note_write(self._state, execution.time.now)
-        is_local_read = is_serializable(request) and not request_validation_error(request)
-        if is_local_read and (stale := stale_reply(execution, server, request)) is not None:
-            return stale
+        if is_serializable(request) and not request_validation_error(request):
+            asked = server if self._endpoint else slowest_member(execution, server)
+            if (stale := stale_reply(execution, asked, request)) is not None:
+                return stale
         with execution.as_one_step():  # the user's records lack the outcome until the call returns
             call = next_own_call_id(self._state)
             execution.advance(SendOwnRequest(name, server, request), as_is=True)
@@ -350,11 +354,12 @@ class EtcdClient:
             return self._state.client(name).answers.get(call)
 
     def _note_contents(self, method: str, request: OwnRequest | WatchCreate) -> None:
-        """Let the report of a race show what a client has sent."""
+        """Let the report of a procedure show what a client has sent, and to which member."""
         rule_run = self._execution.rule_run
         call = None if rule_run is None else rule_run.present_call
         if call is None or method_of(call.name) != f"etcd.{method}":
             return
+        call.note_endpoint(self._endpoint)
         filters = [f", without {each}s" for each in getattr(request, "filters", ())]
         if filters or not call.shows_arguments:
             call.note_contents(request.sentence().removeprefix(f"{method} ") + "".join(filters))
@@ -418,9 +423,10 @@ class EtcdWatch:
         self._leader_deadline = inf
         self._cancel_reason = ""
         self._last_subscription: WatchSubscription | None = None
-        schedule = self._execution.time.raft_schedule
-        if schedule is not None and (requires_leader or not resumes):
-            schedule.call_after_each_step(self._observe_member)
+        self._compacted = 0
+        self._name = _at("the watch")
+        if requires_leader or not resumes:
+            self._execution.time.observers.append(lambda *_: self._observe_member())
 
     def __bool__(self) -> Literal[True]:  # lets a type checker rule out an error
         return True
@@ -466,6 +472,7 @@ class EtcdWatch:
     def cancel(self) -> None:
         """End the watch, and discard the events that have not been polled."""
         self._client._reject_in_invariant("cancel")
+        self._compacted = self._compact_revision()
         self._last_subscription = None
         self._close()
 
@@ -482,6 +489,23 @@ class EtcdWatch:
         found = self._subscription
         return found is not None and bool(found.server) and not self._cancel_reason
 
+    def _compact_revision(self) -> int:
+        """Return the compaction that has ended the watch, or 0."""
+        found = self._subscription
+        return found.received[-1].compact_revision if found and found.received else self._compacted
+
+    def _problem(self) -> WatchProblem | None:
+        """Return why the watch gets no more events, unless only its owner has ended it."""
+        watch = f"t{self._number}"
+        if self._cancel_reason or self._compact_revision():
+            actions = self._execution.run.actions
+            reason = self._cancel_reason
+            return ended_watch(self._name, watch, actions, reason, self._compact_revision())
+        found = self._subscription
+        if found is None or not self._is_open or self._requires_leader:
+            return None
+        return leaderless_watch(self._name, self._client._state, found.server)
+
     def _has_news(self) -> bool:
         found = self._subscription
         return found is None or not self._is_open or len(found.received) > self._polled
@@ -489,7 +513,7 @@ class EtcdWatch:
     def _wait_for_news(self, deadline: float) -> None:
         """Also wake up when the member gives up waiting for a leader, which is no step."""
         time = self._execution.time
-        self._end_without_leader(time.now)
+        self._end_without_leader()
         is_waiting = True
         while is_waiting:
             limit = self._leader_deadline
@@ -497,7 +521,7 @@ class EtcdWatch:
                 lambda: self._has_news() or self._leader_deadline != limit,  # noqa: B023
                 min(deadline, limit),
             )
-            self._end_without_leader(time.now)
+            self._end_without_leader()
             is_over = time.now >= deadline or self._execution.checks.is_checking
             is_waiting = not (is_over or self._has_news())
 
@@ -512,18 +536,18 @@ class EtcdWatch:
         found = self._subscription
         if found is None or not self._is_open:
             return
-        second_began = self._execution.time.clock - 1
-        self._end_without_leader(second_began)
+        self._end_without_leader()
         node = self._client._state.group.node(found.server)
         if node is None and not self._resumes:
             self._end(BROKEN_CONNECTION)
         if self._requires_leader and node is not None and not node.leader:
+            second_began = self._execution.time.clock - 1
             self._leader_deadline = min(self._leader_deadline, second_began + NO_LEADER_SECONDS)
         else:
             self._leader_deadline = inf
 
-    def _end_without_leader(self, now: float) -> None:
-        if now >= self._leader_deadline:
+    def _end_without_leader(self) -> None:
+        if self._execution.time.now >= self._leader_deadline:
             self._end(NO_LEADER)
 
     def _end(self, reason: str) -> None:

@@ -32,12 +32,14 @@ class SimulatedTime:
     """The time of an ``execution``, which takes the steps in which it passes.
 
     A Kubernetes machine has a ``schedule``, and one of ``raft`` or ``etcd`` a ``raft_schedule``.
+    The ``observers`` are called after each step, with the state before it and its action.
     """
 
     def __init__(self, execution: Execution[Any]) -> None:
         self._execution = execution
         self._schedule = self._new_schedule()
         self.raft_schedule = self._new_raft_schedule()
+        self.observers: list[Callable[[Any, Action], None]] = []
         self._last_deadline: float = 0
 
     def _new_schedule(self) -> FairSchedule | None:
@@ -141,6 +143,8 @@ class SimulatedTime:
 
     def note_step(self, before: Any, action: Action) -> None:
         """Inform the schedule of the step that was just taken from the state ``before``."""
+        for observer in self.observers:
+            observer(before, action)
         if schedule := self._schedule or self.raft_schedule:
             schedule.note(before, action, self._execution.run.state)
 
@@ -222,11 +226,14 @@ class SimulatedTime:
 
         return step
 
+    def _last_open_deadline(self) -> int:
+        run = self._execution.run
+        own = self._execution.own_invariants.last_deadline()
+        return max(own, run.checker.last_deadline(run.readings))
+
     def play_out(self) -> None:
         """Take fair steps until the faults have had their effects, and deadlines are decided."""
         if self._schedule is not None:
-            self.take_fair_steps(
-                self._schedule.play_out(self._execution.own_invariants.last_deadline)
-            )
+            self.take_fair_steps(self._schedule.play_out(self._last_open_deadline))
         elif self.raft_schedule is not None:
             self.take_fair_steps(self.raft_schedule.run_for(RAFT_PLAY_OUT_SECONDS))
