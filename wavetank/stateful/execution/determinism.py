@@ -3,7 +3,8 @@
 The search lists the places of one run, and injects at them in later runs. It never reaches the
 place of a call with a random name, or of one that only the first run makes.
 
-Calls are compared by their line and by the name of their place.
+Calls are compared by their line and by the name of their place. Where clients or libraries have
+passed and then fail after the same events, an earlier run has caused that, and it is no race.
 """
 
 from __future__ import annotations
@@ -11,6 +12,9 @@ from __future__ import annotations
 from collections.abc import Hashable
 from typing import TYPE_CHECKING, Any
 
+from hypothesis.errors import FailedHealthCheck
+
+from wavetank.core.errors import BadInput
 from wavetank.core.secrets.secret_texts import hide_in_message
 from wavetank.model.interface import Action
 from wavetank.stateful.execution.scripts import RuleInvocation, RuleLog
@@ -23,8 +27,17 @@ if TYPE_CHECKING:
 UNREPEATABLE = "unrepeatable "
 """Followed by a procedure's name, the key of its gap."""
 
+_CAUSES = (
+    "the likely cause is state in a module, such as a cache, a pool or a list that runs share; "
+    "create it in __init__ or in the procedure, and use no random names or real time"
+)
+
 MAX_HISTORIES = 100_000
 """Bounds the memory. The first runs are those that the later ones repeat."""
+
+
+class CallNotRepeated(BadInput, FailedHealthCheck):
+    """Hypothesis reports a health check at once. It would repeat any other error, in vain."""
 
 
 class DeterminismCheck:
@@ -32,28 +45,42 @@ class DeterminismCheck:
 
     def __init__(self) -> None:
         self._next_calls: dict[int, str] = {}
+        self._passed: set[int] = set()
         self.differences: dict[str, str] = {}
 
     def compare(self, execution: Execution[Any], name: str, log: RuleLog) -> None:
         """Compare the call of a procedure that has just ended with those of earlier runs."""
-        if name not in self.differences and (found := self._first_difference(execution, log)):
-            self.differences[name] = hide_in_message(
-                f"the procedure {name} does not repeat itself, so the search misses places in it: "
-                f"{found}; use no random names or real time, and create lists and dicts in __init__"
-            )
+        if (history := _history_before(execution, log)) is not None:
+            if name not in self.differences and (
+                found := self._first_difference(execution, log, history)
+            ):
+                self.differences[name] = hide_in_message(
+                    f"the procedure {name} does not repeat itself, so the search misses places in "
+                    f"it: {found}; {_CAUSES}"
+                )
+            self._compare_outcome(execution, name, log, history)
         if name in self.differences:
             execution.gaps[UNREPEATABLE + name] = Undecided(self.differences[name])
 
-    def _first_difference(self, execution: Execution[Any], log: RuleLog) -> str:
-        config = execution.setup.start.config
-        start = execution.machine._wavetank_factory, config, execution.fair_time
-        entries = [each.entry for each in execution.spans]
-        injected = tuple(each.inside for each in entries[:-1] if isinstance(each, RuleInvocation))
-        has_clients = log.clients is not None  # such a run names its calls in another way
-        try:
-            history = hash((start, has_clients, injected, *map(_entry_key, entries)))
-        except Exception:  # the user's arguments cannot be compared, so they may differ
-            return ""
+    def _compare_outcome(
+        self, execution: Execution[Any], name: str, log: RuleLog, history: int
+    ) -> None:
+        __tracebackhide__ = True
+        if log.injected or not (log.clients or log.library_work):
+            return
+        history = hash((history, execution.spans[-1].start, repr(execution.start)))
+        if log.seconds is not None:
+            self._passed.add(history)
+        elif log.failure and history in self._passed:
+            problem = (
+                f"{type(execution.machine).__name__} is undecided: the procedure {name} does not "
+                f"repeat itself: after the same events it passed, and in a later run failed "
+                f"({log.failure}); {_CAUSES}"
+            )
+            raise CallNotRepeated(hide_in_message(problem)) from None
+
+    def _first_difference(self, execution: Execution[Any], log: RuleLog, history: int) -> str:
+        has_clients = log.clients is not None
         for number, call in enumerate(log.records, 1):
             history = hash((history, call.second, call.steps, *call.injected))
             if call.is_interruption:
@@ -75,6 +102,19 @@ class DeterminismCheck:
         if earlier == text:
             return ""
         return f"after the same events, call {number} was {earlier}, and in another run {text}"
+
+
+def _history_before(execution: Execution[Any], log: RuleLog) -> int | None:
+    """Return a hash of all that has led to a procedure's call, or None if there is none."""
+    config = execution.setup.start.config
+    start = execution.machine._wavetank_factory, config, execution.fair_time
+    entries = [each.entry for each in execution.spans]
+    injected = tuple(each.inside for each in entries[:-1] if isinstance(each, RuleInvocation))
+    has_clients = log.clients is not None  # such a run names its calls in another way
+    try:
+        return hash((start, has_clients, injected, *map(_entry_key, entries)))
+    except Exception:  # the user's arguments cannot be compared, so they may differ
+        return None
 
 
 def _entry_key(entry: Action | RuleInvocation) -> Hashable:

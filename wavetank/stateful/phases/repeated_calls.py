@@ -8,19 +8,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from hypothesis.errors import FailedHealthCheck
-
-from wavetank.core.errors import BadInput
 from wavetank.core.secrets.secret_texts import hide_in_message
+from wavetank.stateful.execution.determinism import CallNotRepeated
 from wavetank.stateful.execution.last_call import why_last_call_is_not_made
 from wavetank.stateful.execution.scripts import MachineScript, RuleInvocation
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine
-
-
-class CallNotRepeated(BadInput, FailedHealthCheck):
-    """Hypothesis reports a health check at once. It would repeat any other error, in vain."""
 
 
 def require_repeated_call(machine: ModelMachine[Any], script: MachineScript, search: str) -> None:
