@@ -5,6 +5,7 @@ Every real server here is the test's own, on the loopback address.
 
 import asyncio
 import contextlib
+import gc
 import http.server
 import select
 import socket
@@ -28,6 +29,7 @@ from tests.stateful.concurrency.machines import (
     summary_of,
 )
 from wavetank.core.errors import BadInput
+from wavetank.stateful.execution.concurrency import runtime
 from wavetank.stateful.user_code.call_sites import CallName
 
 pytestmark = pytest.mark.slow
@@ -166,6 +168,41 @@ def test_a_connection_of_an_earlier_run_has_ended(reserved):
 
     with once(connect) as sock:
         assert once(lambda self: sock.recv(1)) == b""
+
+
+@pytest.mark.filterwarnings("error")
+def test_the_finalizers_of_an_ended_client_send_nothing(reserved):
+    class Lock:
+        def __del__(self):
+            add(reserved)
+
+    def hold():
+        lock = Lock()
+        lock.cycle = lock
+        time.sleep(9)
+
+    def go(self):
+        serve_register(self, reserved)
+        self.concurrently(hold, partial(add, reserved), pause=0, stop_after=5)
+        assert self.register == b"1"
+
+    summary_of(go)
+    gc.collect()
+
+
+def test_a_librarys_work_shortens_the_search(reserved, monkeypatch):
+    def runs_at(cost):
+        runs = []
+
+        def go(self):
+            runs.append(serve_register(self, reserved))
+            self.concurrently(partial(add, reserved), partial(add, reserved), pause=0)
+
+        monkeypatch.setattr(runtime, "CONNECTION_COST", cost)
+        summary_of(go)
+        return len(runs)
+
+    assert runs_at(20_000) < runs_at(1) / 2
 
 
 def test_event_loops_take_simulated_time():

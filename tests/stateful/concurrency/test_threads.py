@@ -17,6 +17,7 @@ from tests.stateful.concurrency.machines import (
     once,
     summary_of,
 )
+from wavetank.core.errors import BadInput
 
 pytestmark = pytest.mark.slow
 
@@ -178,6 +179,48 @@ def test_a_singleton_with_a_thread_begins_again_in_each_run():
 
     assert "complete: all" in summary_of(go)
     assert not hasattr(Singleton, "instance")
+
+
+class Worker:
+    thread = None
+
+    def __init__(self):
+        self.jobs = queue.Queue()
+
+    def call(self):
+        self.thread = self.thread or start(self.serve, daemon=True)
+        self.jobs.put(is_done := threading.Event())
+        is_done.wait()
+
+    def serve(self):
+        while True:
+            self.jobs.get().set()
+
+
+WORKER = Worker()
+
+
+@pytest.mark.parametrize("clients", [1, 2])
+def test_a_thread_that_a_module_keeps_is_no_counterexample(clients, monkeypatch):
+    monkeypatch.setitem(globals(), "WORKER", Worker())
+    with pytest.raises(BadInput, match=r"is undecided: .* the likely cause is state in a module"):
+        summary_of(lambda self: self.concurrently(*[WORKER.call] * clients))
+
+
+def test_a_failure_that_an_earlier_run_has_caused_is_no_counterexample():
+    written = set()
+
+    def go(self):
+        def client():
+            if "a" not in written:
+                written.add("a")
+                self.etcd_client().put("a", "x")
+
+        self.concurrently(client, self.increment)
+        assert self.value("a")
+
+    with pytest.raises(BadInput, match="after the same events it passed, and in a later run fail"):
+        summary_of(go)
 
 
 def test_an_exception_in_the_users_thread_fails_the_test():

@@ -25,6 +25,7 @@ from wavetank.core.interception.polling import patch_polling
 from wavetank.core.interception.sockets import Sockets
 from wavetank.core.interception.thread_state import ThreadStates, real_thread_id
 from wavetank.core.interception.threads import patch_threads
+from wavetank.stateful.execution.concurrency.finalizers import silence_late_finalizers
 from wavetank.stateful.execution.concurrency.guarded_network import GuardedNetwork
 from wavetank.stateful.execution.concurrency.origins import Origin
 from wavetank.stateful.execution.concurrency.peers import ClientEnd, Peer
@@ -36,7 +37,7 @@ from wavetank.stateful.execution.concurrency.thread_owners import (
     possible_owners,
 )
 from wavetank.stateful.execution.scripts import is_test_failure
-from wavetank.stateful.execution.user_clock import MONOTONIC_ORIGIN
+from wavetank.stateful.execution.user_clock import MONOTONIC_ORIGIN, patches_of_test
 from wavetank.stateful.runtime.callers import (
     NotSimulated,
     is_called_by_user,
@@ -60,7 +61,10 @@ CERTIFICATES_COST = 250
 
 
 class Runtime(ExitStack):
-    """The ``Threads`` of one run of a procedure. Its ``patches`` last as long as that."""
+    """The ``Threads`` of one run of a procedure. Its ``patches`` last as long as that.
+
+    ``stale_variables`` are those of modules that have held a thread when it was ended.
+    """
 
     shortest_poll = 0.0
 
@@ -68,6 +72,7 @@ class Runtime(ExitStack):
         super().__init__()
         self.patches = Patches()
         self.network = GuardedNetwork(self, execution.allowed_addresses)
+        self.stale_variables: list[str] = []
         self._execution = execution
         self._rule_run = rule_run
         self._real_thread = real_thread_id()
@@ -215,7 +220,7 @@ class Runtime(ExitStack):
             finally:
                 on_end()
                 if scheduler.present.is_ending:
-                    forget_thread(thread, owners)
+                    self.stale_variables += forget_thread(thread, owners)
 
         self._rule_run.note_wait(caller)
         self._rule_run.log.note_library_work(THREAD_COST)
@@ -239,6 +244,8 @@ class Runtime(ExitStack):
     def listen(self, port: int, serve: Callable[[Peer], object]) -> None:
         """Lead each connection to this port of the loopback address to a task with ``serve``."""
         self.network.servers[format_address((LOOPBACK, port))] = serve
+        if (patches := patches_of_test()) is not None:
+            silence_late_finalizers(patches)
 
     def connect(self, address: Any) -> ClientEnd | None:
         """Return a connection to a simulated server, or None if a real one is allowed."""
@@ -294,6 +301,8 @@ class Runtime(ExitStack):
             connection.has_ended = True
         for coroutine in self._coroutines:
             vars(coroutine.get_loop())["_exception_handler"] = lambda loop, context: None
+        self._connections.clear()
+        self._coroutines.clear()
 
 
 def _stray_connection(server: str) -> str:

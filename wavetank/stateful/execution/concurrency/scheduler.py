@@ -42,6 +42,7 @@ from wavetank.stateful.execution.concurrency.tasks import Task, TaskKind, Wait, 
 from wavetank.stateful.execution.endless_loops import is_in_while_loop
 from wavetank.stateful.execution.scripts import is_test_failure
 from wavetank.stateful.execution.unwinding import Unwind
+from wavetank.stateful.runtime.callers import NotSimulated
 from wavetank.stateful.user_code.call_sites import STATE_READ, SourceLine, method_of
 
 if TYPE_CHECKING:
@@ -405,6 +406,12 @@ class Scheduler:
         ended = [each.client for each in tasks if each.has_ended]
         tasks += (e for e in self._queue if e.kind is TaskKind.THREAD and e.client in ended)
         waits = (f"{e.name} blocks forever at {e.describe_line()}" for e in tasks if e.wait)
+        if variables := self._runtime.stale_variables:
+            raise NotSimulated(
+                f"the test is undecided: {', and '.join(waits)}; the likely cause is state in a "
+                f"module: {variables[0]} holds a thread that has ended with its client; let each "
+                "client create its own"
+            )
         advice = "; if it is meant to, pass stop_after= to concurrently" * (self._next_stop() < inf)
         raise AssertionError(f"it never finishes: {', and '.join(waits)}{advice}")
 

@@ -57,17 +57,23 @@ def possible_owners(frames: Iterable[FrameType]) -> Iterator[object]:
                 yield from (first if issubclass(type(first), type) else type(first)).__mro__
 
 
-def forget_thread(thread: Thread, owners: Iterable[Any]) -> None:
-    """Take an ended thread from its executor, and unset the variables that were set to hold it."""
+def forget_thread(thread: Thread, owners: Iterable[Any]) -> list[str]:
+    """Take an ended thread from its executor, and unset the variables that were set to hold it.
+
+    Return the names of all variables that have held it.
+    """
+    names = []
     for owner in owners:
         if isinstance(owner, ThreadPoolExecutor):
             _remove_worker(owner, thread)
         elif (was_none := _is_unset.get(owner)) is not None:
-            for name, value in _attributes(owner):
-                if name not in was_none and _holds(value, thread):
+            for name in [name for name, value in _attributes(owner) if _holds(value, thread)]:
+                names.append(f"{owner.__name__}.{name}")
+                if name not in was_none:
                     delattr(owner, name)
-                elif was_none.get(name) and _holds(value, thread):
+                elif was_none[name]:
                     setattr(owner, name, None)
+    return names
 
 
 def _holds(value: object, thread: Thread) -> bool:
