@@ -127,6 +127,8 @@ def run_concurrently(
         _require_plain_function("concurrently", each)
     limit = None if pause is None else rounded_up(validate_seconds("concurrently: pause", pause))
     longest_cut_off = rounded_up(validate_seconds("concurrently: cut_off", cut_off))
+    if stop_after == 0:
+        raise BadInput("concurrently: with stop_after=0, no client would run")
     if stop_after is not None:
         stop_after = rounded_up(validate_seconds("concurrently: stop_after", stop_after))
     if is_plain_test(machine):

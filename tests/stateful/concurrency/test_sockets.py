@@ -22,12 +22,14 @@ import pytest
 
 from tests.stateful.concurrency.machines import (
     Etcd,
+    Kube,
     brief,
     failure_of,
     interruptions,
     once,
     summary_of,
 )
+from wavetank import KubeConfig
 from wavetank.core.errors import BadInput
 from wavetank.stateful.execution.concurrency import runtime
 from wavetank.stateful.user_code.call_sites import CallName
@@ -225,6 +227,18 @@ def test_event_loops_take_simulated_time():
         assert once(go) == (["nap", "nap"], 222, "3")
 
 
+def test_a_timer_fires_on_time_on_a_clock_that_is_a_date():
+    class Dated(Kube):
+        config = KubeConfig(begins="2027-01-01T00:00:00Z")
+
+    async def nap():
+        began = time.time()
+        await asyncio.sleep(3)
+        return time.time() - began
+
+    assert once(lambda self: asyncio.run(nap()), Dated) == 3
+
+
 def test_a_coroutine_that_spins_lets_time_pass():
     def go(self):
         done = []
@@ -347,15 +361,14 @@ def test_a_request_from_an_older_thread_is_refused(reserved):
 
 # Swallowed assertions.
 
-LIBRARY = {}
-exec(
-    compile(
-        "def call(function):\n try: function()\n except Exception: pass",
-        "/site-packages/library.py",
-        "exec",
-    ),
-    LIBRARY,
-)
+
+def catching_all(file):
+    names = {}
+    exec(
+        compile("def call(function):\n try: function()\n except Exception: pass", file, "exec"),
+        names,
+    )
+    return names["call"]
 
 
 def fail():
@@ -380,7 +393,14 @@ def fail_in_pool():
 
 
 @pytest.mark.parametrize(
-    "client", [partial(LIBRARY["call"], fail), fail_in_task, fail_in_callback, fail_in_pool]
+    "client",
+    [
+        partial(catching_all("/site-packages/library.py"), fail),
+        partial(catching_all("/project/program.py"), fail),
+        fail_in_task,
+        fail_in_callback,
+        fail_in_pool,
+    ],
 )
 def test_an_assertion_that_a_library_swallows_fails_the_test(client):
     trace = failure_of(lambda self: self.concurrently(client), Etcd)

@@ -18,6 +18,8 @@ from tests.stateful.concurrency.machines import (
     summary_of,
 )
 from wavetank.core.errors import BadInput
+from wavetank.core.interception.thread_state import real_thread_id
+from wavetank.stateful.execution.concurrency import blocking
 
 pytestmark = pytest.mark.slow
 
@@ -244,6 +246,22 @@ def test_a_wait_that_nothing_ends_fails_with_its_line(where, has_heart):
 
     line = go.__code__.co_firstlineno + 2
     assert f"blocks forever at test_threads.py:{line}" in " ".join(failure_of(where(go)).evidence)
+
+
+def test_a_procedure_that_spins_until_its_thread_acts_is_an_error(monkeypatch):
+    def go(self):
+        thread = start(partial(time.sleep, 1))
+        while thread.is_alive():
+            pass
+
+    monkeypatch.setattr(blocking, "MAX_BUSY_SECONDS", 0.01)
+    with pytest.raises(BadInput, match=r"test_threads.py:\d+: .* loops without a call or a wait"):
+        once(go)
+
+
+def test_a_client_cannot_end_the_real_process():
+    with pytest.raises(BadInput, match=r"test_threads.py:\d+: client 1 calls signal.pthread_kill"):
+        once(lambda self: self.concurrently(lambda: signal.pthread_kill(real_thread_id(), 0)))
 
 
 def test_stop_after_ends_the_clients_that_have_not_returned():

@@ -3,24 +3,24 @@
 from __future__ import annotations
 
 import asyncio
-import select
 import socket
 import sys
 import warnings
 from asyncio import BaseTransport, Future
 from collections.abc import Callable
 from itertools import count
+from math import ulp
 from selectors import EVENT_READ, EVENT_WRITE, BaseSelector, SelectorKey, SelectSelector
 from typing import Any
 
 from wavetank.core.interception.patches import Patches
-from wavetank.core.interception.sockets import Sockets, detach
+from wavetank.core.interception.sockets import POLLIN, POLLOUT, Sockets, detach
 from wavetank.core.interception.transport import MemoryTransport
 
 _POLL_EVENTS = {
-    EVENT_READ: select.POLLIN,
-    EVENT_WRITE: select.POLLOUT,
-    EVENT_READ | EVENT_WRITE: select.POLLIN | select.POLLOUT,
+    EVENT_READ: POLLIN,
+    EVENT_WRITE: POLLOUT,
+    EVENT_READ | EVENT_WRITE: POLLIN | POLLOUT,
 }
 
 
@@ -140,8 +140,8 @@ def _select(loop: Any, sockets: Sockets, timeout: float | None) -> list[tuple[Se
 
 def _selector_events(events: int) -> int:
     """An error wakes both a reader and a writer."""
-    is_readable = events & ~select.POLLOUT
-    is_writable = events & ~select.POLLIN
+    is_readable = events & ~POLLOUT
+    is_writable = events & ~POLLIN
     return (EVENT_READ if is_readable else 0) | (EVENT_WRITE if is_writable else 0)
 
 
@@ -184,7 +184,9 @@ def patch_event_loops(patches: Patches, sockets: Sockets) -> None:
         with Patches() as running:
             if sockets.threads.controls(sys._getframe(1)):
                 running.set(loop._selector, select=lambda timeout: _select(loop, sockets, timeout))
-                running.set(loop, sockets=sockets)
+                # On a clock that is a date, a finer resolution would hide a timer that is due.
+                resolution = max(loop._clock_resolution, 2 * ulp(sockets.threads.monotonic()))
+                running.set(loop, sockets=sockets, _clock_resolution=resolution)
             real_run(loop)
 
     patches.set(policy, _loop_factory=new_loop, _local=type(policy._local)())

@@ -9,7 +9,14 @@ from collections.abc import Iterable
 from typing import Any
 
 from wavetank.core.interception.patches import Patches
-from wavetank.core.interception.sockets import Sockets, poll_really, ready_descriptors
+from wavetank.core.interception.sockets import (
+    POLLHUP,
+    POLLIN,
+    POLLOUT,
+    Sockets,
+    poll_really,
+    ready_descriptors,
+)
 
 
 def _file_descriptor(file: Any) -> int:
@@ -23,7 +30,7 @@ class _Poll:
         self._sockets = sockets
         self._wanted: dict[int, int] = {}
 
-    def register(self, file: Any, events: int = select.POLLIN | select.POLLOUT) -> None:
+    def register(self, file: Any, events: int = POLLIN | POLLOUT) -> None:
         self._wanted[_file_descriptor(file)] = events
 
     modify = register
@@ -56,14 +63,14 @@ def patch_polling(patches: Patches, sockets: Sockets) -> None:
         __tracebackhide__ = True
         if not sockets.threads.controls(sys._getframe(1)):
             return real_select(readers, writers, others, timeout)
-        groups = {select.POLLIN: list(readers), select.POLLOUT: list(writers)}
+        groups = {POLLIN: list(readers), POLLOUT: list(writers)}
         wanted: dict[int, int] = {}
         for event, files in groups.items():
             for descriptor in map(_file_descriptor, files):
                 wanted[descriptor] = wanted.get(descriptor, 0) | event
         found = dict(_wait(sockets, wanted, timeout))
         ready = (
-            [e for e in files if found.get(_file_descriptor(e), 0) & (event | select.POLLHUP)]
+            [e for e in files if found.get(_file_descriptor(e), 0) & (event | POLLHUP)]
             for event, files in groups.items()
         )
         return (*ready, [])
@@ -71,7 +78,9 @@ def patch_polling(patches: Patches, sockets: Sockets) -> None:
     def new_poll() -> _Poll:
         return _Poll(sockets)
 
-    patches.set(select, poll=new_poll, select=simulated_select)
-    patches.set(selectors.PollSelector, _selector_cls=staticmethod(new_poll))
+    patches.set(select, select=simulated_select)
     patches.set(selectors.SelectSelector, _select=staticmethod(simulated_select))
-    patches.set(selectors, DefaultSelector=selectors.PollSelector)
+    if hasattr(select, "poll"):
+        patches.set(select, poll=new_poll)
+        patches.set(selectors.PollSelector, _selector_cls=staticmethod(new_poll))
+        patches.set(selectors, DefaultSelector=selectors.PollSelector)

@@ -26,7 +26,12 @@ REPLY_SECONDS = 1
 FURTHER_DATA_SECONDS = 0.02
 """That time for the rest of an answer."""
 
-_real_poll = select.poll
+POLLIN = 0x1
+POLLOUT = 0x4
+POLLHUP = 0x10
+
+_real_poll = getattr(select, "poll", None)
+_real_select = select.select
 _real_peer = socket.socket.getpeername
 
 _connections: WeakKeyDictionary[socket.socket, BufferedConnection] = WeakKeyDictionary()
@@ -48,10 +53,14 @@ def detach(sock: socket.socket) -> BufferedConnection | None:
 
 def poll_really(wanted: dict[int, int], seconds: float | None) -> list[tuple[int, int]]:
     """Wait in real time for these events of real descriptors. Return those that have happened."""
+    if _real_poll is None:  # on Windows
+        groups = [[e for e in wanted if wanted[e] & event] for event in (POLLIN, POLLOUT)]
+        readable, writable, _ = _real_select(groups[0], groups[1], [], seconds)
+        return [(each, POLLIN) for each in readable] + [(each, POLLOUT) for each in writable]
     poller = _real_poll()
     for descriptor, events in wanted.items():
         poller.register(descriptor, events)
-    return poller.poll(None if seconds is None else seconds * 1000)
+    return list(poller.poll(None if seconds is None else seconds * 1000))
 
 
 def _socket_of(descriptor: int) -> socket.socket | None:
@@ -63,7 +72,7 @@ def _events_of(descriptor: int, wanted: int) -> int:
     sock = _socket_of(descriptor)
     if sock is None or (connection := _connections.get(sock)) is None:
         return sum(found for _, found in poll_really({descriptor: wanted}, 0))
-    return wanted & (select.POLLOUT | (select.POLLIN if connection.is_readable else 0))
+    return wanted & (POLLOUT | (POLLIN if connection.is_readable else 0))
 
 
 def ready_descriptors(wanted: dict[int, int]) -> list[tuple[int, int]]:
@@ -103,6 +112,7 @@ class Sockets:
             "shutdown": self._shutdown,
             "_real_close": self._close,
         }
+        methods = {name: each for name, each in methods.items() if hasattr(socket.socket, name)}
         self._real = {name: getattr(socket.socket, name) for name in methods}
         self._real |= {"wrap": ssl.SSLContext.wrap_socket, "send_tls": ssl.SSLSocket.send}
         patches.set(socket.socket, **{name: _as_method(each) for name, each in methods.items()})
@@ -234,7 +244,7 @@ class Sockets:
         if sock in self._remote:
             self._remote[sock] = FURTHER_DATA_SECONDS
         elif sock in _connections or (sock.fileno() >= 0 and self.threads.controls(caller)):
-            wanted = {sock.fileno(): select.POLLIN}
+            wanted = {sock.fileno(): POLLIN}
             timeout = sock.gettimeout()
             if not (ready_descriptors(wanted) or self.wait_for(wanted, timeout)):
                 raise BlockingIOError if timeout == 0 else TimeoutError("timed out")

@@ -28,7 +28,7 @@ BLOCKED_CPU_SHARE = 0.01
 _DEBUGGERS = ("bdb", "pydevd", "_pydevd_bundle")
 
 _WAIT_INSTEAD = (
-    "all clients share one real thread; wait with time.sleep(seconds) or "
+    "all clients and threads share one real thread; wait with time.sleep(seconds) or "
     "self.run_until(condition, within=seconds)"
 )
 

@@ -30,6 +30,17 @@ def wake_blocked(waker: Task, tasks: Iterable[Task]) -> list[Task]:
     return woken
 
 
+def has_busy_threads(tasks: Sequence[Task], client: int, now: float) -> bool:
+    """Return whether a client has non-daemon threads, other than the idle workers of a pool."""
+    own = [each for each in tasks if each.client == client]
+    busy = [each.principal for each in own if each.is_due(now)]
+    return any(
+        each in busy or not each.is_librarys_thread
+        for each in own
+        if each.kind is TaskKind.THREAD and each.thread and not each.thread.thread.daemon
+    )
+
+
 def successor_of(task: Task, ready: Sequence[Task]) -> Task | None:
     """Return the task of the same client that goes on once ``task`` has blocked or ended."""
     own = [each for each in ready if each.client == task.client and not each.is_overtaken]

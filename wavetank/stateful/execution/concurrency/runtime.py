@@ -4,17 +4,13 @@ from __future__ import annotations
 
 import asyncio
 import gc
-import signal
-import ssl
-import subprocess
 import sys
+from collections import Counter
 from collections.abc import Callable
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from functools import cached_property
 from math import inf
-from multiprocessing.process import BaseProcess
 from threading import Thread
-from traceback import walk_stack
 from types import FrameType
 from typing import TYPE_CHECKING, Any, NoReturn, Self
 
@@ -29,6 +25,7 @@ from wavetank.stateful.execution.concurrency.finalizers import silence_late_fina
 from wavetank.stateful.execution.concurrency.guarded_network import GuardedNetwork
 from wavetank.stateful.execution.concurrency.origins import Origin
 from wavetank.stateful.execution.concurrency.peers import ClientEnd, Peer
+from wavetank.stateful.execution.concurrency.real_process import patch_process
 from wavetank.stateful.execution.concurrency.swallowed import FailedAssertions
 from wavetank.stateful.execution.concurrency.tasks import Task, TaskKind
 from wavetank.stateful.execution.concurrency.thread_owners import (
@@ -41,7 +38,6 @@ from wavetank.stateful.execution.user_clock import MONOTONIC_ORIGIN, patches_of_
 from wavetank.stateful.runtime.callers import (
     NotSimulated,
     is_called_by_user,
-    is_importing,
     is_users_file,
     package_of,
 )
@@ -56,14 +52,14 @@ CALLS_USERS_FUNCTIONS = True
 CONNECTION_COST = 30
 THREAD_COST = 6
 WAIT_COST = 1
-CERTIFICATES_COST = 250
 """A library's typical work for each of these, as a number of etcd's small steps."""
 
 
 class Runtime(ExitStack):
     """The ``Threads`` of one run of a procedure. Its ``patches`` last as long as that.
 
-    ``stale_variables`` are those of modules that have held a thread when it was ended.
+    - ``numbers``: counts the tasks and their calls by name, also across a kill.
+    - ``stale_variables``: those of modules that have held a thread when it was ended.
     """
 
     shortest_poll = 0.0
@@ -72,6 +68,7 @@ class Runtime(ExitStack):
         super().__init__()
         self.patches = Patches()
         self.network = GuardedNetwork(self, execution.allowed_addresses)
+        self.numbers: Counter[str] = Counter()
         self.stale_variables: list[str] = []
         self._execution = execution
         self._rule_run = rule_run
@@ -91,45 +88,13 @@ class Runtime(ExitStack):
         patch_threads(patches, self)
         patch_polling(patches, sockets)
         patch_event_loops(patches, sockets)
-        self._patch_process(patches)
+        patch_process(self)
         self._assertions = FailedAssertions(patches, self._counts_assertions)
         return self
 
-    def _patch_process(self, patches: Patches) -> None:
-        def before(owner: Any, name: str, notice: Callable[[FrameType], object]) -> None:
-            real = getattr(owner, name)
-
-            def call(*arguments: Any, **options: Any) -> Any:
-                __tracebackhide__ = True
-                notice(sys._getframe(1))
-                return real(*arguments, **options)
-
-            patches.set(owner, **{name: call})
-
-        def set_handler(number: int, handler: Any) -> Any:
-            """A client is a process of its own, which gets no signals."""
-            is_client = self._rule_run.running_clients and self.controls(sys._getframe(1))
-            return signal.getsignal(number) if is_client else real_set_handler(number, handler)
-
-        real_set_handler = signal.signal
-        patches.set(signal, signal=set_handler)
-        before(subprocess.Popen, "__init__", self._refuse_process)
-        before(BaseProcess, "start", self._refuse_process)
-        before(ssl.SSLContext, "load_verify_locations", self._count_certificates)
-        before(ssl.SSLContext, "set_default_verify_paths", self._count_certificates)
-
-    def _refuse_process(self, caller: FrameType) -> None:
-        """The standard library and modules that are being imported only probe the platform."""
-        __tracebackhide__ = True
-        frames = (frame for frame, _ in walk_stack(caller))
-        starter = next(each for each in frames if package_of(each) != "subprocess")
-        is_probe = package_of(starter) in ("platform", "uuid", "ctypes") or is_importing(caller)
-        if self.network.servers and self.controls(starter) and not is_probe:
-            self.refuse("starts a process, which wavetank cannot simulate; call a Python function")
-
-    def _count_certificates(self, caller: FrameType) -> None:
-        if not is_importing(caller):
-            self._rule_run.log.note_library_work(CERTIFICATES_COST)
+    def note_work(self, cost: int) -> None:
+        """Add to the estimate of what the libraries have computed."""
+        self._rule_run.log.note_library_work(cost)
 
     # What is simulated.
 
@@ -144,6 +109,11 @@ class Runtime(ExitStack):
         """Return whether the procedure or one of its tasks runs this frame, outside any call."""
         is_own = real_thread_id() == self._real_thread and self._rule_run.is_in_own_code
         return is_own and is_called_by_user(caller)
+
+    @property
+    def is_in_task(self) -> bool:
+        """Whether a client or a thread is running, and not the procedure itself."""
+        return self._rule_run.running_clients is not None
 
     @property
     def is_guarded(self) -> bool:
@@ -194,10 +164,16 @@ class Runtime(ExitStack):
     ) -> bool:
         """Let the other tasks run until ``is_ready()`` or the timeout. Return whether it is."""
         __tracebackhide__ = True
-        rule_run = self._rule_run
-        rule_run.log.note_library_work(WAIT_COST)
+        self._require_simulated_caller()
+        self.note_work(WAIT_COST)
         seconds = inf if timeout is None else timeout
-        return rule_run.scheduler.block(is_ready, seconds, reads_model=reads_model)
+        return self._rule_run.scheduler.block(is_ready, seconds, reads_model=reads_model)
+
+    def _require_simulated_caller(self) -> None:
+        __tracebackhide__ = True
+        is_own = self.is_in_task or self._rule_run.is_in_own_code
+        if real_thread_id() != self._real_thread or not is_own:
+            raise NotSimulated(_stray_connection("a simulated server"))
 
     def start(self, function: Callable[[], object]) -> None:
         """Start a daemon thread of the running client."""
@@ -214,7 +190,8 @@ class Runtime(ExitStack):
         def run() -> None:
             __tracebackhide__ = True
             try:
-                thread.run()
+                with suppress(SystemExit):
+                    thread.run()
             except Exception as error:
                 self._handle_error_of(thread, error)
             finally:
@@ -223,7 +200,7 @@ class Runtime(ExitStack):
                     self.stale_variables += forget_thread(thread, owners)
 
         self._rule_run.note_wait(caller)
-        self._rule_run.log.note_library_work(THREAD_COST)
+        self.note_work(THREAD_COST)
         scheduler.start_thread(thread, run, self.origin(caller))
 
     def _handle_error_of(self, thread: Thread, error: Exception) -> None:
@@ -256,15 +233,14 @@ class Runtime(ExitStack):
         self, serve: Callable[[Peer], object], address: tuple[str, int] = (LOOPBACK, 0)
     ) -> ClientEnd:
         """Return a connection whose other end ``serve`` gets."""
-        self._rule_run.log.note_library_work(CONNECTION_COST)
+        self.note_work(CONNECTION_COST)
         self._connections.append(connection := ClientEnd(self, address, serve))
         return connection
 
     def hand_to_server(self, task: Task | None, serve: Callable[[], object]) -> Task:
         """Let a connection's task, or a new one, act for the caller."""
         __tracebackhide__ = True
-        if real_thread_id() != self._real_thread or not self._rule_run.is_in_own_code:
-            raise NotSimulated(_stray_connection("a simulated server"))
+        self._require_simulated_caller()
         caller = sys._getframe(1)
         self._rule_run.note_wait(caller)
         scheduler = self._rule_run.scheduler
@@ -296,7 +272,7 @@ class Runtime(ExitStack):
         """End the tasks and the connections that the procedure has left."""
         __tracebackhide__ = True
         if self._rule_run.clients is not None:
-            self._rule_run.clients.abandon()
+            self._rule_run.clients.close()
         for connection in self._connections:
             connection.has_ended = True
         for coroutine in self._coroutines:

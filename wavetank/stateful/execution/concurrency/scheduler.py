@@ -19,6 +19,7 @@ from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, nullcontext
 from math import inf
+from traceback import walk_stack
 from types import FrameType
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -29,7 +30,11 @@ from wavetank.model.evolve import evolve
 from wavetank.stateful.execution.call_records import CallRecord
 from wavetank.stateful.execution.concurrency.blocking import BlockingGuard
 from wavetank.stateful.execution.concurrency.client_log import Choice, ClientLog, SwitchPoint
-from wavetank.stateful.execution.concurrency.hand_overs import successor_of, wake_blocked
+from wavetank.stateful.execution.concurrency.hand_overs import (
+    has_busy_threads,
+    successor_of,
+    wake_blocked,
+)
 from wavetank.stateful.execution.concurrency.leases import live_leases
 from wavetank.stateful.execution.concurrency.origins import Origin
 from wavetank.stateful.execution.concurrency.pauses import Pauses
@@ -37,12 +42,13 @@ from wavetank.stateful.execution.concurrency.stalls import (
     MAX_QUIET_SECONDS,
     SpinDetector,
     StallDetector,
+    clients_among,
+    deadlock_error,
 )
 from wavetank.stateful.execution.concurrency.tasks import Task, TaskKind, Wait, counters_in
-from wavetank.stateful.execution.endless_loops import is_in_while_loop
 from wavetank.stateful.execution.scripts import is_test_failure
 from wavetank.stateful.execution.unwinding import Unwind
-from wavetank.stateful.runtime.callers import NotSimulated
+from wavetank.stateful.runtime.callers import package_of
 from wavetank.stateful.user_code.call_sites import STATE_READ, SourceLine, method_of
 
 if TYPE_CHECKING:
@@ -58,6 +64,9 @@ REAL_THREAD_PAUSES = (0.001, 0.01, 0.1, 0.4, 0.5)
 
 TIMEOUT_DELAY = 2**-10
 """A timeout that has expired in a pause fires this long after it, if the response has not come."""
+
+_CONSEQUENCES = (Exception, BaseExceptionGroup, Unwind, CancelledError)
+"""What a task may raise because it is being ended."""
 
 _RENEWAL = "etcd.lease_keep_alive"
 
@@ -116,16 +125,18 @@ class Scheduler:
         self._looking: Task | None = None
         self._switched_from: Task | None = None
         self._calls: dict[Task, CallRecord] = {}
-        self._numbers: Counter[str] = Counter()
+        self._numbers = runtime.numbers
         self._call_numbers: Counter[Task] = Counter()
         self._spins = SpinDetector()
         self._stalls = StallDetector(execution.time.now)
-        self._guard = BlockingGuard(self._position_in_own_code, rule_run.stop)
         self.pauses = Pauses(execution, self._log, 0)
         self.running: Task | None = None
         self.is_abandoned = False
         self.is_scheduling = False
         self.runs_clients = False
+        self._guard = ExitStack()
+        guard = BlockingGuard(self._position_in_own_code, rule_run.stop)
+        self._guard.enter_context(guard.watching())
 
     @property
     def present(self) -> Task:
@@ -163,7 +174,7 @@ class Scheduler:
                     self._take_turn(task)
         finally:
             self.pauses.end_all()
-            self.abandon(lambda task: task.client != 0 and not task.is_shared)
+            self._abandon(lambda task: task.client != 0 and not task.is_shared)
             self.runs_clients = False
             self._options = ClientOptions()
             self._stop_at = inf
@@ -188,7 +199,7 @@ class Scheduler:
         raft = self._execution.time.raft_schedule
         self.is_scheduling = True
         try:
-            with raft.skipping_idle_ticks() if raft else nullcontext(), self._guard.watching():
+            with raft.skipping_idle_ticks() if raft else nullcontext():
                 yield
         finally:
             self.is_scheduling = False
@@ -254,16 +265,7 @@ class Scheduler:
                 self._end_tasks_of(client.client)
 
     def _has_busy_threads(self, client: int) -> bool:
-        """An idle worker of a pool does not count."""
-        now = self._execution.time.now
-        own = [each for each in self._queue if each.client == client]
-        busy = [each.principal for each in own if each.is_due(now) or each.is_overtaken]
-        threads = (e for e in own if e.kind is TaskKind.THREAD and e.thread is not None)
-        return any(
-            each in busy or not each.is_librarys_thread
-            for each in threads
-            if each.thread and not each.thread.thread.daemon
-        )
+        return has_busy_threads(self._queue, client, self._execution.time.now)
 
     def _end_tasks_of(self, client: int) -> None:
         """A library's idle thread may be in a module's pool, which the next client uses too."""
@@ -304,11 +306,14 @@ class Scheduler:
             task.unwind(sys._getframe())
         self._resume(task)
 
-    def abandon(self, is_chosen: Callable[[Task], bool] | None = None) -> None:
-        """End these tasks, or all, as if their processes were killed. Ignore what they raise."""
-        if is_chosen is None:
-            self._queue += self._dormant
-            self._dormant.clear()
+    def close(self) -> None:
+        """End all tasks, since the procedure has ended."""
+        self._queue += self._dormant
+        with self._guard:
+            self._abandon(lambda task: True)
+
+    def _abandon(self, is_chosen: Callable[[Task], bool]) -> None:
+        """End these tasks, as if their processes were killed. Ignore what they raise."""
         self.is_abandoned = True
         try:
             while task := next(filter(is_chosen, self._queue), None):
@@ -320,10 +325,7 @@ class Scheduler:
         try:
             self._end(task)
         except BaseException as error:
-            is_consequence = isinstance(
-                error, Exception | BaseExceptionGroup | Unwind | CancelledError
-            )
-            if not is_consequence and not is_test_failure(error):
+            if not isinstance(error, _CONSEQUENCES) and not is_test_failure(error):
                 raise
         finally:
             if task in self._queue:
@@ -336,8 +338,10 @@ class Scheduler:
             yield
 
     def _position_in_own_code(self) -> int | None:
-        task = self.running
-        is_own = task is not None and task.is_current and self._rule_run.is_in_own_code
+        """The procedure may block in real time, unless that holds up its threads."""
+        has_threads = any(each.kind is TaskKind.THREAD for each in self._queue)
+        is_watched = self.running is not None or (has_threads and not _is_in_subprocess())
+        is_own = is_watched and self.present.is_current and self._rule_run.is_in_own_code
         log = self._rule_run.log
         return len(log.records) + log.library_work if is_own else None
 
@@ -368,16 +372,19 @@ class Scheduler:
         __tracebackhide__ = True
         time = self._execution.time
         stop = self._next_stop()
-        if self._is_open_ended() and self._stalls.is_blocked_forever(self._clients(), time.now):
-            self._stop_in_deadlock()
+        clients = clients_among(self._queue)
+        if self._is_open_ended() and self._stalls.is_blocked_forever(clients, time.now):
+            raise deadlock_error(self._queue, self._runtime.stale_variables)
         if stop < inf:
             time.step_until(self._has_one_woken, stop)
             return
-        lease = max((each.seconds for each in live_leases(self._execution)), default=0)
-        limit = time.now + MAX_QUIET_SECONDS + lease
+        limit = time.now + MAX_QUIET_SECONDS + self._longest_lease()
         has_woken = self._conditions() and time.step_until(self._has_one_woken, limit)
         if not (has_woken or self._is_woken_by_real_thread()):
-            self._stop_in_deadlock()
+            raise deadlock_error(self._queue, self._runtime.stale_variables)
+
+    def _longest_lease(self) -> int:
+        return max((each.seconds for each in live_leases(self._execution)), default=0)
 
     def _is_open_ended(self) -> bool:
         """Return whether nothing but the clients themselves ends the wait for them."""
@@ -395,25 +402,6 @@ class Scheduler:
                 break
             real_sleep(seconds)
         return bool(self._ready())
-
-    def _clients(self) -> list[Task]:
-        """Return the clients that have not finished, or the procedure while it waits."""
-        return sorted((e for e in self._queue if not e.is_background), key=lambda e: e.client)
-
-    def _stop_in_deadlock(self) -> None:
-        __tracebackhide__ = True
-        tasks = self._clients()
-        ended = [each.client for each in tasks if each.has_ended]
-        tasks += (e for e in self._queue if e.kind is TaskKind.THREAD and e.client in ended)
-        waits = (f"{e.name} blocks forever at {e.describe_line()}" for e in tasks if e.wait)
-        if variables := self._runtime.stale_variables:
-            raise NotSimulated(
-                f"the test is undecided: {', and '.join(waits)}; the likely cause is state in a "
-                f"module: {variables[0]} holds a thread that has ended with its client; let each "
-                "client create its own"
-            )
-        advice = "; if it is meant to, pass stop_after= to concurrently" * (self._next_stop() < inf)
-        raise AssertionError(f"it never finishes: {', and '.join(waits)}{advice}")
 
     def _choose(self, ready: list[Task]) -> Task:
         """Return the task whose turn is planned. Or else return the first, and list the others."""
@@ -688,7 +676,8 @@ class Scheduler:
         held = [task]
         if actual.event is Interruption.PAUSE:
             self.pauses.begin(Interruption.PAUSE, task.client, actual.place.pause)
-            held += (each for each in self._queue if each.client == task.client and each != task)
+            others = (each for each in self._queue if each.client == task.client and each != task)
+            held += (each for each in others if not (each.wait and each.wait.is_local))
         else:
             self._switched_from = task
         for each in held:
@@ -720,22 +709,15 @@ class Scheduler:
 
     def _stop_if_stuck(self, caller: FrameType) -> None:
         __tracebackhide__ = True
-        stalls = self._stalls
         now = self._execution.time.now
-        tasks = [e for e in self._queue if e.kind not in (TaskKind.THREAD, TaskKind.CONNECTION)]
-        if not all(stalls.is_repeating(each, self._calls.get(each)) for each in tasks):
+        if not self._stalls.are_stuck(self._queue, self._calls, caller, now, self._longest_lease()):
             return
-        clients = self._clients()
-        lease = max((each.seconds for each in live_leases(self._execution)), default=0)
-        has_threads = any(each.kind is TaskKind.THREAD for each in self._queue)
-        is_idle = (
-            not has_threads
-            and stalls.is_idle(clients, now, lease)
-            and all(is_in_while_loop(each.present_frames(caller)) for each in tasks)
-        )
-        if not (is_idle or stalls.is_endless(clients, now)):
-            return
+        clients = clients_among(self._queue)
         self._log.stuck.extend(self._calls[each] for each in clients)
         names = " and ".join(each.name for each in clients)
         verb = "waits" if len(clients) == 1 else "wait"
         self._rule_run.stop(AssertionError(f"it never finishes: {names} {verb} forever"))
+
+
+def _is_in_subprocess() -> bool:
+    return any(package_of(frame) == "subprocess" for frame, _ in walk_stack(sys._getframe()))

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Hashable, Iterable
+from collections.abc import Hashable, Iterable, Mapping, Sequence
 from math import inf
+from types import FrameType
 
 from wavetank.stateful.execution.call_records import CallRecord
 from wavetank.stateful.execution.concurrency.tasks import Task, TaskKind
@@ -12,7 +13,9 @@ from wavetank.stateful.execution.endless_loops import (
     MAX_DISTINCT_CALLS,
     MAX_REPEATS,
     MAX_REPEATS_AFTER_SECONDS,
+    is_in_while_loop,
 )
+from wavetank.stateful.runtime.callers import NotSimulated
 
 FREE_EQUAL_CALLS = 8
 FREE_CALLS = 50
@@ -44,6 +47,29 @@ MIN_QUIET_TURNS = 100
 MAX_FAST_TURNS = 5_000
 MAX_TURNS = 100_000
 """That number of turns after ``MIN_STALL_SECONDS``, and at any time."""
+
+
+def clients_among(tasks: Iterable[Task]) -> list[Task]:
+    """Return the clients that have not finished, or the procedure while it waits."""
+    return sorted((each for each in tasks if not each.is_background), key=lambda e: e.client)
+
+
+def deadlock_error(tasks: Sequence[Task], stale_variables: Sequence[str]) -> Exception:
+    """Return the error for clients that block forever. The variables have held an ended thread."""
+    clients = clients_among(tasks)
+    returned = [each.client for each in clients if each.has_ended]
+    threads = [each for each in tasks if each.kind is TaskKind.THREAD and each.client in returned]
+    blocked = (each for each in (*clients, *threads) if each.wait)
+    waits = ", and ".join(f"{e.name} blocks forever at {e.describe_line()}" for e in blocked)
+    if stale_variables:
+        return NotSimulated(
+            f"the test is undecided: {waits}; the likely cause is state in a module: "
+            f"{stale_variables[0]} holds a thread that has ended with its client; let each client "
+            "create its own"
+        )
+    if any(each.wait and each.wait.deadline < inf for each in tasks):
+        waits += "; if it is meant to, pass stop_after= to concurrently, or else set within="
+    return AssertionError(f"it never finishes: {waits}")
 
 
 def _spin_seconds(excess: int) -> float:
@@ -140,16 +166,35 @@ class StallDetector:
             for task, wait in waits.items()
         )
 
-    def is_repeating(self, task: Task, call: CallRecord | None) -> bool:
+    def are_stuck(
+        self,
+        tasks: Sequence[Task],
+        calls: Mapping[Task, CallRecord],
+        caller: FrameType,
+        now: float,
+        longest_lease: int,
+    ) -> bool:
+        """Return whether the clients among these tasks only repeat their ``calls``."""
+        functions = [e for e in tasks if e.kind not in (TaskKind.THREAD, TaskKind.CONNECTION)]
+        if not all(self._is_repeating(each, calls.get(each)) for each in functions):
+            return False
+        clients = clients_among(tasks)
+        return self._is_endless(clients, now) or (
+            all(each.kind is not TaskKind.THREAD for each in tasks)
+            and self._is_idle(clients, now, longest_lease)
+            and all(is_in_while_loop(each.present_frames(caller)) for each in functions)
+        )
+
+    def _is_repeating(self, task: Task, call: CallRecord | None) -> bool:
         """Return whether a task has made its present call before."""
         return call is not None and (task, call.stack) in self._lines
 
-    def is_idle(self, clients: Iterable[Task], now: float, longest_lease: int) -> bool:
+    def _is_idle(self, clients: Iterable[Task], now: float, longest_lease: int) -> bool:
         """Return whether all of them keep getting the same results, for longer than any lease."""
         is_long = self._idle_calls >= MAX_IDLE_CALLS and now - self._news_at > 2 * longest_lease
         return is_long and min(map(self._most_repeats, clients)) >= MIN_REPEATS
 
-    def is_endless(self, clients: Iterable[Task], now: float) -> bool:
+    def _is_endless(self, clients: Iterable[Task], now: float) -> bool:
         """Return whether all of them have repeated their calls more often than a procedure may."""
         seconds = now - self._progress_at
         limits = [count for after, count in MAX_REPEATS_AFTER_SECONDS.items() if seconds > after]

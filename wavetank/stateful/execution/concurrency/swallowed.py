@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Callable, Collection
+from traceback import walk_tb
 from typing import TYPE_CHECKING, Any
 
 from wavetank.core.interception.patches import Patches
@@ -51,7 +52,12 @@ class FailedAssertions:
         """
         errors = self._errors
         self._errors = []
-        return next((e for e in errors if _is_last_seen_by_library(e) or _ends(e, tasks)), None)
+        lost = (
+            e
+            for e in errors
+            if _is_last_seen_by_library(e) or _is_caught_blindly(e) or _ends(e, tasks)
+        )
+        return next(lost, None)
 
 
 def _is_last_seen_by_library(error: AssertionError) -> bool:
@@ -60,6 +66,16 @@ def _is_last_seen_by_library(error: AssertionError) -> bool:
     if traceback is None or package_of(traceback.tb_frame) in _TEST_TOOLS:
         return False
     return not is_users_file(traceback.tb_frame.f_code.co_filename)
+
+
+def _is_caught_blindly(error: AssertionError) -> bool:
+    """A program that is not installed swallows an assertion of the test as a library does."""
+    frames = [frame for frame, _ in walk_tb(error.__traceback__)]
+    if not frames or package_of(frames[0]) in _TEST_TOOLS:
+        return False
+    catcher = frames[0].f_code
+    is_other_file = catcher.co_filename != frames[-1].f_code.co_filename
+    return is_other_file and "AssertionError" not in catcher.co_names
 
 
 def _ends(error: AssertionError, tasks: Collection[Task[Any]]) -> bool:

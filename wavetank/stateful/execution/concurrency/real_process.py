@@ -1,0 +1,78 @@
+"""Keeps simulated code from acting on the real process, and refuses what cannot be simulated."""
+
+from __future__ import annotations
+
+import os
+import select
+import signal
+import ssl
+import subprocess
+import sys
+from collections.abc import Callable
+from functools import partial
+from multiprocessing.process import BaseProcess
+from traceback import walk_stack
+from types import FrameType
+from typing import TYPE_CHECKING, Any
+
+from wavetank.stateful.runtime.callers import is_importing, package_of
+
+if TYPE_CHECKING:
+    from wavetank.stateful.execution.concurrency.runtime import Runtime
+
+CERTIFICATES_COST = 250
+"""The work of loading the trusted certificates, as a number of etcd's small steps."""
+
+_STARTS_PROCESS = "starts a process, which no schedule controls; call a Python function"
+_WAITS_REALLY = "waits in the kernel, as trio does, which is not simulated; use asyncio or threads"
+
+_PROBING_MODULES = ("platform", "uuid", "ctypes")
+
+
+def patch_process(runtime: Runtime) -> None:
+    """Patch the functions until the procedure ends."""
+
+    def before(owner: Any, name: str, notice: Callable[[FrameType], object]) -> None:
+        def call(*arguments: Any, **options: Any) -> Any:
+            __tracebackhide__ = True
+            notice(sys._getframe(1))
+            return real(*arguments, **options)
+
+        if (real := getattr(owner, name, None)) is not None:
+            runtime.patches.set(owner, **{name: call})
+
+    def refuse_with_servers(problem: str, caller: FrameType) -> None:
+        """The standard library, and modules that are being imported, only probe the platform."""
+        __tracebackhide__ = True
+        frames = (frame for frame, _ in walk_stack(caller))
+        user = next(each for each in frames if package_of(each) != "subprocess")
+        is_probe = package_of(user) in _PROBING_MODULES or is_importing(caller)
+        if runtime.network.servers and runtime.controls(user) and not is_probe:
+            runtime.refuse(problem)
+
+    def refuse_in_task(function: str, caller: FrameType) -> None:
+        __tracebackhide__ = True
+        if runtime.is_in_task and os.getpid() == process and runtime.controls(caller):
+            runtime.refuse(f"calls {function}, which would hit the test's process; use sys.exit")
+
+    def count_certificates(caller: FrameType) -> None:
+        if not is_importing(caller):
+            runtime.note_work(CERTIFICATES_COST)
+
+    def set_handler(number: int, handler: Any) -> Any:
+        """A client is a process of its own, which gets no signals."""
+        is_client = runtime.is_in_task and runtime.controls(sys._getframe(1))
+        return signal.getsignal(number) if is_client else real_set_handler(number, handler)
+
+    process = os.getpid()
+    real_set_handler = signal.signal
+    runtime.patches.set(signal, signal=set_handler)
+    before(os, "_exit", partial(refuse_in_task, "os._exit"))
+    before(signal, "pthread_kill", partial(refuse_in_task, "signal.pthread_kill"))
+    before(subprocess.Popen, "__init__", partial(refuse_with_servers, _STARTS_PROCESS))
+    before(BaseProcess, "start", partial(refuse_with_servers, _STARTS_PROCESS))
+    before(os, "system", partial(refuse_with_servers, _STARTS_PROCESS))
+    before(select, "epoll", partial(refuse_with_servers, _WAITS_REALLY))
+    before(select, "kqueue", partial(refuse_with_servers, _WAITS_REALLY))
+    before(ssl.SSLContext, "load_verify_locations", count_certificates)
+    before(ssl.SSLContext, "set_default_verify_paths", count_certificates)
