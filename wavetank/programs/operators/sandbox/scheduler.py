@@ -26,7 +26,8 @@ from wavetank.core.interception.locks import acquire_really
 from wavetank.core.interception.threads import start_really
 from wavetank.programs.operators.sandbox.channel import PipeChannel
 
-HOST, PORT = LOOPBACK, 6443
+HOST = LOOPBACK
+PORT = 6443
 """The cluster's address. No real socket is involved, whatever listens there."""
 
 MAX_BUSY_ITERATIONS = 200_000
