@@ -1,6 +1,7 @@
 """Unmodified clients of etcd, at ``etcd_url``."""
 
 import asyncio
+import socket
 import time
 from contextlib import suppress
 from functools import partial
@@ -8,11 +9,15 @@ from functools import partial
 import aetcd
 import etcd3gw
 import grpc
+import grpc._channel
 import pytest
 from aetcd import rpc
+from grpc import insecure_channel
 
 from tests.programs.libraries.machines import Etcd
+from tests.stateful.concurrency import machines
 from tests.stateful.concurrency.machines import brief, failure_of, interruptions, summary_of
+from wavetank.core.errors import BadInput
 
 pytestmark = pytest.mark.slow
 
@@ -181,3 +186,48 @@ def test_a_request_meets_the_faults_of_its_machine():
         assert time.monotonic() == began
 
     assert "crashes" in brief(failure_of(write, Crashing), "Calls")
+
+
+def test_a_call_of_aio_ends_at_its_deadline():
+    async def read(port):
+        async with grpc.aio.insecure_channel(f"127.0.0.1:{port}") as channel:
+            call = rpc.WatchStub(channel).Watch(timeout=40)
+            await call.write(rpc.WatchRequest(create_request=rpc.WatchCreateRequest(key=b"a")))
+            assert (await call.read()).created
+            with pytest.raises(grpc.aio.AioRpcError) as caught:
+                await call.read()
+            return caught.value.code()
+
+    def go(self):
+        began = time.monotonic()
+        seen.add((asyncio.run(read(self.port)), round(time.monotonic() - began)))
+
+    seen = set()
+    summary_of(go, Etcd)
+    assert seen == {(grpc.StatusCode.DEADLINE_EXCEEDED, 40)}
+
+
+def test_a_channel_from_before_the_procedure_is_simulated_until_the_test_ends():
+    class WithStub(Etcd):
+        def __init__(self):
+            super().__init__()
+            self.stub = rpc.KVStub(insecure_channel(f"127.0.0.1:{self.port}"))
+
+    def put(self):
+        self.stub.Put(rpc.PutRequest(key=b"a", value=b"1"))
+        assert self.value("a") != "1"
+
+    real_class = grpc._channel.Channel
+    assert "etcd.put(a=1) -> OK" in brief(failure_of(put, WithStub), "Calls")
+    assert grpc._channel.Channel is real_class
+
+
+def test_a_client_may_open_no_channel_to_another_address():
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        address = f"127.0.0.1:{server.getsockname()[1]}"
+
+        def go(self):
+            self.concurrently(lambda: insecure_channel(address))
+
+        with pytest.raises(BadInput, match=rf"test_etcd_clients.py:\d+: .*{address}"):
+            summary_of(go, machines.Etcd)

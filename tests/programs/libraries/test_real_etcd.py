@@ -147,13 +147,14 @@ async def collect_from_aio(url):
         with pytest.raises(grpc.aio.AioRpcError) as caught:
             await kv.Range(rpc.RangeRequest())
         answers += [caught.value.code(), caught.value.details()]
-        call = rpc.WatchStub(channel).Watch(timeout=1)
+        call = rpc.WatchStub(channel).Watch()
         await call.write(WATCH_A)
         answers += [as_data(await call.read()), as_data(await call.read())]
-        with pytest.raises(grpc.aio.AioRpcError) as caught:
+        answers.append(call.cancel())
+        with pytest.raises(asyncio.CancelledError):
             await call.read()
         renewals = rpc.LeaseStub(channel).LeaseKeepAlive([rpc.LeaseKeepAliveRequest(ID=8)])
-        return [*answers, caught.value.code(), [as_data(each) async for each in renewals]]
+        return [*answers, await call.code(), [as_data(each) async for each in renewals]]
 
 
 def through_aio(url):

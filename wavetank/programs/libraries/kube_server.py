@@ -33,6 +33,7 @@ from wavetank.stateful.clients.network import SLOW_FAILURE_SECONDS, events_get_t
 from wavetank.stateful.execution.concurrency.peers import Peer
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.pass_warnings import note_gap
+from wavetank.stateful.uses import ANY_READ, Use
 
 Answer: TypeAlias = Outcome[ServerResponse | WatchStream]
 
@@ -40,6 +41,9 @@ _INVALID_REQUEST_CODES = (400, 415, 422)
 """These say that a request is wrong at any moment."""
 
 _NOT_IMPLEMENTED = 501
+
+_RESOURCES_WITHOUT_PODS = ("", "configmaps", "leases", "secrets")
+"""The answers about these do not depend on the durations and placements of pods."""
 
 _DISCOVERY_PATH = re.compile(r"/(api|apis|openapi)(/|$)")
 """A request for such a document is no call. A client sends dozens, whose order does not matter."""
@@ -60,6 +64,7 @@ class KubeServer:
             return
         path, _, query = request.target.partition("?")
         access = request_attributes(request.method, path, query)
+        self._note_use(access)
         backend = RunBackend(self._execution)
         if _DISCOVERY_PATH.match(access.path):
             events_get_through(self._execution, inf)
@@ -85,6 +90,15 @@ class KubeServer:
                 peer.send(encode_response(response, keeps=False, is_head=request.method == "HEAD"))
             case None:
                 peer.reset()
+
+    def _note_use(self, access: AccessAttributes) -> None:
+        """Let the search vary what a request can depend on."""
+        execution = self._execution
+        execution.needs_whole_cluster("sends requests with a library")
+        if access.resource == "leases" and access.namespace in ("", "kube-system"):
+            execution.uses.note(ANY_READ)
+        elif access.resource not in _RESOURCES_WITHOUT_PODS:
+            execution.uses.note(Use.PODS)
 
     def _answer(
         self, calls: Calls, access: AccessAttributes, request: IncomingRequest, backend: RunBackend

@@ -3,13 +3,10 @@
 from __future__ import annotations
 
 import ast
-import re
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from wavetank.core.errors import BadInput
-from wavetank.core.variants.restrictions import with_cluster_config
 from wavetank.stateful.options.machine_options import MachineOptions
-from wavetank.stateful.options.named_parts import names_in_code
 from wavetank.stateful.user_code.user_source import (
     class_definition,
     files_of,
@@ -24,8 +21,6 @@ if TYPE_CHECKING:
 ADDRESSES = ("api_url", "kubeconfig", "etcd_url")
 
 _MODELS_WITH_CLIENTS = {"kube": "served", "full": "served-full"}
-
-_NEEDS_WORKLOAD = re.compile(r"(?i)\bweb\b|pod|deployment|replica|service|endpoint|drain")
 
 
 def reads_address(machine: MachineClass) -> bool:
@@ -56,21 +51,3 @@ def model_with_clients(options: MachineOptions) -> str:
             "the network model takes no requests from client libraries"
         )
     return _MODELS_WITH_CLIENTS.get(options.model, options.model)
-
-
-def without_unused_example(machine: MachineClass, options: MachineOptions, config: Any) -> Any:
-    """Leave out the example workload, unless the test may be about it. Its durations cost time."""
-    is_example = options.config is None and options.manifests is None and options.defect is None
-    describes_workload = (
-        options.durations
-        or options.behaviours
-        or options.user_operations
-        or options.quorums
-        or options.cpu_load
-        or options.probe_needs
-    )
-    if not is_example or describes_workload:
-        return config
-    if any(map(_NEEDS_WORKLOAD.search, names_in_code(machine))):
-        return config
-    return with_cluster_config(config, objects=())
