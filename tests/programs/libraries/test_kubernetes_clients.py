@@ -4,6 +4,7 @@ import asyncio
 import json
 
 import pytest
+from hypothesis.stateful import invariant
 from kubernetes import client, config, dynamic, watch
 
 from tests.programs.libraries.machines import Kube
@@ -181,3 +182,24 @@ def test_a_secret_is_read_back_as_written_but_is_in_no_report_or_trace():
     text = dump_trace(trace) + json.dumps(brief(trace, "Calls"))
     assert "api.create(secrets/s) -> 201" in text
     assert password not in text and in_base64 not in text
+
+
+def test_a_machine_can_keep_a_client_and_its_invariant_waits_for_each_response():
+    class WithClient(Kube):
+        def __init__(self):
+            super().__init__()
+            self.api = client.CoreV1Api(client.ApiClient(client.Configuration(host=self.api_url)))
+            self.created = set()
+
+        def create(self, name):
+            self.api.create_namespaced_config_map("default", {"metadata": {"name": name}})
+            self.created.add(name)
+
+        @invariant()
+        def records_are_true(self):
+            assert {each for each in "ab" if self.state.get("ConfigMap", each)} == self.created
+
+    def go(self):
+        self.concurrently(lambda: self.create("a"), lambda: self.create("b"), pause=0)
+
+    assert "complete: " in summary_of(go, WithClient)

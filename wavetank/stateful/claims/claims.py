@@ -11,6 +11,7 @@ import sys
 import warnings
 from collections import deque
 from collections.abc import Callable, Iterator, Mapping
+from contextlib import suppress
 from inspect import CO_OPTIMIZED, getattr_static
 from pathlib import Path
 from types import FrameType
@@ -120,7 +121,8 @@ def claims_in(
     if issubclass(kind, Claim):
         yield name, value
     elif issubclass(kind, Mapping):
-        members = [*value.items(), *enumerate(value, 1)]
+        with suppress(Exception):  # a library's may refuse, as urllib3's pools do
+            members = [*value.items(), *enumerate(value, 1)]
     elif issubclass(kind, list | tuple | deque):
         members = enumerate(value, 1)
     elif issubclass(kind, set | frozenset):
