@@ -5,6 +5,7 @@ Every real server here is the test's own, on the loopback address.
 
 import asyncio
 import contextlib
+import gc
 import http.server
 import select
 import socket
@@ -21,13 +22,16 @@ import pytest
 
 from tests.stateful.concurrency.machines import (
     Etcd,
+    Kube,
     brief,
     failure_of,
     interruptions,
     once,
     summary_of,
 )
+from wavetank import KubeConfig
 from wavetank.core.errors import BadInput
+from wavetank.stateful.execution.concurrency import runtime
 from wavetank.stateful.user_code.call_sites import CallName
 
 pytestmark = pytest.mark.slow
@@ -168,6 +172,41 @@ def test_a_connection_of_an_earlier_run_has_ended(reserved):
         assert once(lambda self: sock.recv(1)) == b""
 
 
+@pytest.mark.filterwarnings("error")
+def test_the_finalizers_of_an_ended_client_send_nothing(reserved):
+    class Lock:
+        def __del__(self):
+            add(reserved)
+
+    def hold():
+        lock = Lock()
+        lock.cycle = lock
+        time.sleep(9)
+
+    def go(self):
+        serve_register(self, reserved)
+        self.concurrently(hold, partial(add, reserved), pause=0, stop_after=5)
+        assert self.register == b"1"
+
+    summary_of(go)
+    gc.collect()
+
+
+def test_a_librarys_work_shortens_the_search(reserved, monkeypatch):
+    def runs_at(cost):
+        runs = []
+
+        def go(self):
+            runs.append(serve_register(self, reserved))
+            self.concurrently(partial(add, reserved), partial(add, reserved), pause=0)
+
+        monkeypatch.setattr(runtime, "CONNECTION_COST", cost)
+        summary_of(go)
+        return len(runs)
+
+    assert runs_at(20_000) < runs_at(1) / 2
+
+
 def test_event_loops_take_simulated_time():
     older_loop = asyncio.new_event_loop()
 
@@ -186,6 +225,18 @@ def test_event_loops_take_simulated_time():
 
     with contextlib.closing(older_loop):
         assert once(go) == (["nap", "nap"], 222, "3")
+
+
+def test_a_timer_fires_on_time_on_a_clock_that_is_a_date():
+    class Dated(Kube):
+        config = KubeConfig(begins="2027-01-01T00:00:00Z")
+
+    async def nap():
+        began = time.time()
+        await asyncio.sleep(3)
+        return time.time() - began
+
+    assert once(lambda self: asyncio.run(nap()), Dated) == 3
 
 
 def test_a_coroutine_that_spins_lets_time_pass():
@@ -310,15 +361,14 @@ def test_a_request_from_an_older_thread_is_refused(reserved):
 
 # Swallowed assertions.
 
-LIBRARY = {}
-exec(
-    compile(
-        "def call(function):\n try: function()\n except Exception: pass",
-        "/site-packages/library.py",
-        "exec",
-    ),
-    LIBRARY,
-)
+
+def catching_all(file):
+    names = {}
+    exec(
+        compile("def call(function):\n try: function()\n except Exception: pass", file, "exec"),
+        names,
+    )
+    return names["call"]
 
 
 def fail():
@@ -343,7 +393,14 @@ def fail_in_pool():
 
 
 @pytest.mark.parametrize(
-    "client", [partial(LIBRARY["call"], fail), fail_in_task, fail_in_callback, fail_in_pool]
+    "client",
+    [
+        partial(catching_all("/site-packages/library.py"), fail),
+        partial(catching_all("/project/program.py"), fail),
+        fail_in_task,
+        fail_in_callback,
+        fail_in_pool,
+    ],
 )
 def test_an_assertion_that_a_library_swallows_fails_the_test(client):
     trace = failure_of(lambda self: self.concurrently(client), Etcd)

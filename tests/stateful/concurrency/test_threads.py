@@ -17,6 +17,9 @@ from tests.stateful.concurrency.machines import (
     once,
     summary_of,
 )
+from wavetank.core.errors import BadInput
+from wavetank.core.interception.thread_state import real_thread_id
+from wavetank.stateful.execution.concurrency import blocking
 
 pytestmark = pytest.mark.slow
 
@@ -180,6 +183,48 @@ def test_a_singleton_with_a_thread_begins_again_in_each_run():
     assert not hasattr(Singleton, "instance")
 
 
+class Worker:
+    thread = None
+
+    def __init__(self):
+        self.jobs = queue.Queue()
+
+    def call(self):
+        self.thread = self.thread or start(self.serve, daemon=True)
+        self.jobs.put(is_done := threading.Event())
+        is_done.wait()
+
+    def serve(self):
+        while True:
+            self.jobs.get().set()
+
+
+WORKER = Worker()
+
+
+@pytest.mark.parametrize("clients", [1, 2])
+def test_a_thread_that_a_module_keeps_is_no_counterexample(clients, monkeypatch):
+    monkeypatch.setitem(globals(), "WORKER", Worker())
+    with pytest.raises(BadInput, match=r"is undecided: .* the likely cause is state in a module"):
+        summary_of(lambda self: self.concurrently(*[WORKER.call] * clients))
+
+
+def test_a_failure_that_an_earlier_run_has_caused_is_no_counterexample():
+    written = set()
+
+    def go(self):
+        def client():
+            if "a" not in written:
+                written.add("a")
+                self.etcd_client().put("a", "x")
+
+        self.concurrently(client, self.increment)
+        assert self.value("a")
+
+    with pytest.raises(BadInput, match="after the same events it passed, and in a later run fail"):
+        summary_of(go)
+
+
 def test_an_exception_in_the_users_thread_fails_the_test():
     def go(self):
         start(lambda: {}["missing"]).join()
@@ -201,6 +246,22 @@ def test_a_wait_that_nothing_ends_fails_with_its_line(where, has_heart):
 
     line = go.__code__.co_firstlineno + 2
     assert f"blocks forever at test_threads.py:{line}" in " ".join(failure_of(where(go)).evidence)
+
+
+def test_a_procedure_that_spins_until_its_thread_acts_is_an_error(monkeypatch):
+    def go(self):
+        thread = start(partial(time.sleep, 1))
+        while thread.is_alive():
+            pass
+
+    monkeypatch.setattr(blocking, "MAX_BUSY_SECONDS", 0.01)
+    with pytest.raises(BadInput, match=r"test_threads.py:\d+: .* loops without a call or a wait"):
+        once(go)
+
+
+def test_a_client_cannot_end_the_real_process():
+    with pytest.raises(BadInput, match=r"test_threads.py:\d+: client 1 calls signal.pthread_kill"):
+        once(lambda self: self.concurrently(lambda: signal.pthread_kill(real_thread_id(), 0)))
 
 
 def test_stop_after_ends_the_clients_that_have_not_returned():
