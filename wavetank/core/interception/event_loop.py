@@ -81,7 +81,7 @@ class SimulatedEventLoop(DeterministicEventLoop):
     def _write_to_self(self) -> None:
         """Do nothing: the scheduler sees callbacks from other threads without being woken."""
 
-    def create_task(self, coro: Any, **options: Any) -> Any:  # type: ignore[override]
+    def create_task(self, coro: Any, **options: Any) -> Any:
         """Create a task, and tell the simulator."""
         task = super().create_task(coro, **options)
         self.sockets.threads.note_task(task)

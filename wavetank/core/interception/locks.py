@@ -135,7 +135,7 @@ def _patch_reentrant_lock(patches: Patches, threads: Threads) -> None:
 
 def _forwarded_to_lock(name: str) -> property:
     """A ``Condition`` binds its lock's methods when it is created. Look them up at each use."""
-    fallback = vars(threading.Condition).get(name)
+    fallback: Any = vars(threading.Condition).get(name)
 
     def read(condition: Any) -> Any:
         return getattr(condition._lock, name, None) or fallback.__get__(condition)

@@ -2,22 +2,18 @@
 
 from __future__ import annotations
 
-import os
 import sys
-from functools import cache
 from pathlib import Path
 from traceback import walk_stack
 from types import FrameType
 
 from wavetank.core.errors import BadInput
+from wavetank.stateful.user_code.call_sites import is_users_file
 
 _FRAMEWORKS = frozenset(("wavetank", "hypothesis", "_pytest", "pluggy", "bdb", "_pydevd_bundle"))
 
 _GO_BETWEENS = ("wavetank.core.interception.", "_pytest.raises")
 """These modules act for their callers."""
-
-_STANDARD_LIBRARY = str(Path(os.__file__).parent) + os.sep
-_WAVETANK = str(Path(__file__).parents[2]) + os.sep
 
 
 class NotSimulated(BadInput):
@@ -58,13 +54,6 @@ def is_program_module(name: str) -> bool:
 def package_of(frame: FrameType) -> str:
     """Return the top-level package of the frame's code."""
     return str(frame.f_globals.get("__name__")).partition(".")[0]
-
-
-@cache
-def is_users_file(file: str) -> bool:
-    """Return whether a source file is neither installed, nor Python's own, nor wavetank's."""
-    is_installed = "site-packages" in file or "dist-packages" in file
-    return not (is_installed or file.startswith(("<", _STANDARD_LIBRARY, _WAVETANK)))
 
 
 def users_line(caller: FrameType) -> str:

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import linecache
+import os
+from functools import cache
 from pathlib import Path
 from traceback import walk_stack, walk_tb
 from types import CodeType, FrameType
@@ -11,7 +13,9 @@ from typing import NamedTuple, TypeAlias
 from wavetank.core.secrets.secret_texts import hide_in_message
 from wavetank.core.traces.places import RESTART_CALL, Injection, Interruption, When
 from wavetank.invariants.plurals import format_count
-from wavetank.stateful.runtime.callers import is_users_file
+
+_STANDARD_LIBRARY = str(Path(os.__file__).parent) + os.sep
+_WAVETANK = str(Path(__file__).parents[2]) + os.sep
 
 _WAITS = ("run_for(", "run_until(", "converge(", "wait(", "hosts.wait_until_", "time.sleep(")
 """How the names of the calls that only wait begin."""
@@ -49,6 +53,13 @@ class SourceLine(NamedTuple):
 
 CallSite: TypeAlias = tuple[SourceLine, ...]
 """The line of the rule, and then that of the helper which makes the call, if one does."""
+
+
+@cache
+def is_users_file(file: str) -> bool:
+    """Return whether a source file is neither installed, nor Python's own, nor wavetank's."""
+    is_installed = "site-packages" in file or "dist-packages" in file
+    return not (is_installed or file.startswith(("<", _STANDARD_LIBRARY, _WAVETANK)))
 
 
 def call_site(caller: FrameType, rule: CodeType | None) -> CallSite:

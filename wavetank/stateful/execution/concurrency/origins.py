@@ -7,8 +7,7 @@ from collections.abc import Sequence
 from types import FrameType
 from typing import NamedTuple
 
-from wavetank.stateful.runtime.callers import is_users_file
-from wavetank.stateful.user_code.call_sites import SourceLine
+from wavetank.stateful.user_code.call_sites import SourceLine, is_users_file
 
 _CALLBACK_RUNNER = asyncio.Handle._run.__code__
 

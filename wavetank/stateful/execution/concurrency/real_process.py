@@ -38,7 +38,8 @@ def patch_process(runtime: Runtime) -> None:
             notice(sys._getframe(1))
             return real(*arguments, **options)
 
-        if (real := getattr(owner, name, None)) is not None:
+        if hasattr(owner, name):
+            real = getattr(owner, name)
             runtime.patches.set(owner, **{name: call})
 
     def refuse_with_servers(problem: str, caller: FrameType) -> None:

@@ -38,9 +38,9 @@ from wavetank.stateful.execution.user_clock import MONOTONIC_ORIGIN, patches_of_
 from wavetank.stateful.runtime.callers import (
     NotSimulated,
     is_called_by_user,
-    is_users_file,
     package_of,
 )
+from wavetank.stateful.user_code.call_sites import is_users_file
 
 if TYPE_CHECKING:
     from wavetank.stateful.execution.execution import Execution

@@ -8,7 +8,8 @@ from traceback import walk_tb
 from typing import TYPE_CHECKING, Any
 
 from wavetank.core.interception.patches import Patches
-from wavetank.stateful.runtime.callers import is_users_file, package_of
+from wavetank.stateful.runtime.callers import package_of
+from wavetank.stateful.user_code.call_sites import is_users_file
 
 if TYPE_CHECKING:
     from asyncio import Task

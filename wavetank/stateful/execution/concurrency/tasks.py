@@ -12,6 +12,7 @@ from functools import partial
 from itertools import takewhile
 from traceback import walk_stack
 from types import AsyncGeneratorType, FrameType, GeneratorType
+from typing import Any
 
 from attrs import define
 
@@ -111,7 +112,7 @@ class Task:
         try:
             with self._forced_exit:
                 if not self.is_ending:
-                    result = self._function()
+                    result: Any = self._function()
                     is_async = asyncio.iscoroutine(result) and not isinstance(result, GeneratorType)
                     self.result = asyncio.run(result) if is_async else result
                     self._require_that_it_has_run()

@@ -50,7 +50,7 @@ def possible_owners(frames: Iterable[FrameType]) -> Iterator[object]:
     for frame in frames:
         yield sys.modules.get(frame.f_globals.get("__name__", ""))
         if frame.f_code.co_argcount:
-            first = frame.f_locals.get(frame.f_code.co_varnames[0])
+            first: Any = frame.f_locals.get(frame.f_code.co_varnames[0])
             if issubclass(type(first), ThreadPoolExecutor):
                 yield first
             else:
