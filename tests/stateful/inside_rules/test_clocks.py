@@ -111,16 +111,21 @@ def test_other_threads_and_subprocesses_keep_the_real_clock():
     assert dates[0] > date(2026, 1, 2)
 
 
+def frozen():
+    """freezegun would import the lazy modules of kubernetes, which fail with its datetime."""
+    return pytest.importorskip("freezegun").freeze_time("2030-01-01", ignore=["kubernetes"])
+
+
 @pytest.mark.parametrize("use", [lambda: time.time(), lambda: datetime.now()])
 def test_a_clock_of_freezegun_is_an_error(use):
-    with pytest.importorskip("freezegun").freeze_time("2030-01-01"):
+    with frozen():
         summary_of(lambda self: self.run_for(1))
         with pytest.raises(BadInput, match=r"test_clocks.py:\d+: .* freezegun"):
             summary_of(lambda self: use())
 
 
 def test_freezegun_does_not_stop_the_timers_of_wavetank():
-    with pytest.importorskip("freezegun").freeze_time("2030-01-01"), time_limit(0.01) as limit:
+    with frozen(), time_limit(0.01) as limit:
         threading.Event().wait(60)
     assert limit.passed
 
