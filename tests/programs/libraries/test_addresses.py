@@ -89,7 +89,7 @@ def test_a_write_that_is_always_invalid_gets_a_warning():
         self.send("GET", CONFIG_MAPS)
         self.send("POST", CONFIG_MAPS, {"metadata": {"name": "Not a name"}})
 
-    with pytest.warns(WeakPassWarning, match="always rejected: create configmaps: 422"):
+    with pytest.warns(WeakPassWarning, match="always rejected: create configmaps/Not a name: 422"):
         summary_of(write, Kube)
 
 

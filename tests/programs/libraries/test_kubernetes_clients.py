@@ -200,6 +200,6 @@ def test_a_machine_can_keep_a_client_and_its_invariant_waits_for_each_response()
             assert {each for each in "ab" if self.state.get("ConfigMap", each)} == self.created
 
     def go(self):
-        self.concurrently(lambda: self.create("a"), lambda: self.create("b"), pause=0)
+        self.concurrently(lambda: self.create("a"), lambda: self.create("b"))
 
     assert "complete: " in summary_of(go, WithClient)

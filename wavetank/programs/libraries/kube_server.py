@@ -8,12 +8,12 @@ from math import inf
 from typing import Any, TypeAlias
 
 from wavetank.model.api.json_text import parse_json_object
-from wavetank.model.apiserver.authorization import request_attributes
 from wavetank.model.apiserver.rbac import AccessAttributes
 from wavetank.programs.libraries.calls import Calls, Outcome
 from wavetank.programs.libraries.http_requests import read_request
 from wavetank.programs.libraries.kube_backend import TIMED_OUT, RunBackend
 from wavetank.programs.libraries.kube_texts import (
+    attributes_of,
     describe_request,
     describe_response,
     describe_target,
@@ -62,8 +62,7 @@ class KubeServer:
         calls = Calls(self._execution, peer)
         if (request := read_request(calls)) is None:
             return
-        path, _, query = request.target.partition("?")
-        access = request_attributes(request.method, path, query)
+        access = attributes_of(request)
         self._note_use(access)
         backend = RunBackend(self._execution)
         if _DISCOVERY_PATH.match(access.path):

@@ -9,6 +9,7 @@ from typing import Any
 from wavetank.invariants.plurals import format_count, join_first
 from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.json_text import parse_json_object
+from wavetank.model.apiserver.authorization import request_attributes
 from wavetank.model.apiserver.last_applied import LAST_APPLIED_ANNOTATION
 from wavetank.model.apiserver.options import parse_query
 from wavetank.model.apiserver.rbac import AccessAttributes
@@ -29,6 +30,16 @@ _SHOWN_METADATA = ("metadata.labels", "metadata.annotations", "metadata.finalize
 _SHOWN_PARAMETERS = ("labelSelector", "fieldSelector", "resourceVersion")
 
 
+def attributes_of(request: IncomingRequest) -> AccessAttributes:
+    """Return a request's verb and object. That of a creation is named in its body."""
+    path, _, query = request.target.partition("?")
+    access = request_attributes(request.method, path, query)
+    if access.verb != "create" or access.name:
+        return access
+    body = parse_json_object(request.body.decode(errors="replace"))
+    return access._replace(name=str(_field(body, "metadata.name") or ""))
+
+
 def describe_target(access: AccessAttributes) -> str:
     """Return a text such as ``configmaps/hits``, ``pods/web-1/status in shop`` or ``/version``."""
     if not access.resource:
@@ -45,8 +56,6 @@ def describe_request(access: AccessAttributes, request: IncomingRequest) -> str:
     parameters = [f"{name}={query[name]}" for name in _SHOWN_PARAMETERS if query.get(name)]
     text = request.body.decode(errors="replace")
     body = parse_json_object(text) or {}
-    if access.verb == "create" and not access.name:
-        access = access._replace(name=str(_field(body, "metadata.name") or ""))
     if access.resource == "secrets":
         contents = list(_version_of(body))
     elif access.verb == "patch":
