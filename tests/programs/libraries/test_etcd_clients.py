@@ -4,6 +4,7 @@ import asyncio
 import socket
 import time
 from contextlib import suppress
+from datetime import datetime, timedelta
 from functools import partial
 
 import aetcd
@@ -231,3 +232,12 @@ def test_a_client_may_open_no_channel_to_another_address():
 
         with pytest.raises(BadInput, match=rf"test_etcd_clients.py:\d+: .*{address}"):
             summary_of(go, machines.Etcd)
+
+
+def test_the_date_differs_before_and_after_a_request():
+    def go(self):
+        before = datetime.now()
+        self.put("a", "1")
+        assert timedelta(0) < datetime.now() - before < timedelta(milliseconds=1)
+
+    assert "held" in summary_of(go, Etcd)

@@ -98,6 +98,7 @@ class Calls:
             has_given_up=lambda: self.peer.is_closed,
         )
         with self._making(name, target, contents):
+            self.execution.time.note_request()
             return exchange(self.execution, request)
 
     def deliver(self, name: str, target: str, take: Callable[[], Outcome[T]]) -> Outcome[T]:

@@ -33,6 +33,7 @@ class SimulatedTime:
 
     A Kubernetes machine has a ``schedule``, and one of ``raft`` or ``etcd`` a ``raft_schedule``.
     The ``observers`` are called after each step, with the state before it and its action.
+    ``requests`` counts those of libraries, each of which moves the date a little.
     """
 
     def __init__(self, execution: Execution[Any]) -> None:
@@ -40,7 +41,12 @@ class SimulatedTime:
         self._schedule = self._new_schedule()
         self.raft_schedule = self._new_raft_schedule()
         self.observers: list[Callable[[Any, Action], None]] = []
+        self.requests = 0
         self._last_deadline: float = 0
+
+    def note_request(self) -> None:
+        """Record that a library sends a request."""
+        self.requests += 1
 
     def _new_schedule(self) -> FairSchedule | None:
         execution = self._execution

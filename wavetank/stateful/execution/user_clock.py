@@ -33,6 +33,11 @@ MIN_DATE = 10**9
 FRACTION_OF_SECOND = 2**-9
 """On a whole second, ``isoformat`` omits the microseconds, which the times of a Lease must have."""
 
+SECONDS_PER_REQUEST = 2**-19
+"""What a library's request adds to the date. A Lease that is renewed with the same time would keep
+its resourceVersion, as it never does in a real cluster.
+"""
+
 MONOTONIC_ORIGIN = 100_000
 """What ``time.monotonic`` adds to the simulation's clock. Code often takes 0 for "long ago"."""
 
@@ -73,7 +78,8 @@ class UserClock:
         """Return the date in seconds."""
         __tracebackhide__ = True
         now = self._read(caller)
-        return now + (self.first_date if now < MIN_DATE else 0) + FRACTION_OF_SECOND
+        fraction = FRACTION_OF_SECOND + self._executions[-1].time.requests * SECONDS_PER_REQUEST
+        return now + (self.first_date if now < MIN_DATE else 0) + fraction
 
     def monotonic(self, caller: FrameType) -> float:
         """Return the seconds of ``time.monotonic``."""
