@@ -8,12 +8,8 @@ from contextlib import contextmanager
 from math import inf
 from typing import Any, Generic, NoReturn, TypeVar
 
-from wavetank.stateful.clients.network import (
-    QUICK_FAILURE_SECONDS,
-    Request,
-    events_get_through,
-    exchange,
-)
+from wavetank.core.traces.places import QUICK_FAILURE_SECONDS
+from wavetank.stateful.clients.network import Request, events_get_through, exchange
 from wavetank.stateful.execution.call_records import CallRecord
 from wavetank.stateful.execution.concurrency.peers import Peer
 from wavetank.stateful.execution.execution import Execution
