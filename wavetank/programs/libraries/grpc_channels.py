@@ -11,7 +11,7 @@ from grpc._channel import _InactiveRpcError, _RPCState
 
 from wavetank.programs.libraries.grpc_calls import CANCELLED, OK, ClientEnd, Method
 
-LIST_ITERATORS = (list, tuple, type(iter([])), type(iter(())))
+LIST_ITERATORS: tuple[type[Iterable[Any]], ...] = (list, tuple, type(iter([])), type(iter(())))
 """Requests of these types are all there at once, so no thread or task has to wait for them."""
 
 
