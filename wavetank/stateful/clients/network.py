@@ -10,7 +10,7 @@ This module must stay outside ``execution/``, for the reason that ``runtime/rule
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from contextlib import nullcontext
 from math import inf
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
@@ -22,6 +22,7 @@ from wavetank.core.traces.places import (
     QUICK_FAILURE_SECONDS,
     Interruption,
     Place,
+    WatchBreak,
     When,
 )
 
@@ -54,6 +55,7 @@ class Request(Generic[T]):
     - ``send_late``: for a write, performs it after its caller has given up.
     - ``is_awaited``: the caller waits for the result. Otherwise ``timed_out`` is called at once.
     - ``connect_timeout``: the seconds after which the caller gives up if it is cut off.
+    - ``has_given_up``: for a library, which keeps its own timeout, whether it no longer waits.
     """
 
     send: Callable[[], T]
@@ -63,6 +65,7 @@ class Request(Generic[T]):
     send_late: Callable[[], object] | None = None
     is_awaited: bool = True
     connect_timeout: float = inf
+    has_given_up: Callable[[], bool] | None = None
 
     def exchange(self, execution: Execution[Any]) -> T:
         """Send it with :func:`exchange`, which the layers below ``clients/`` cannot import."""
@@ -125,7 +128,7 @@ def time_out(
     execution.rule_run.note_loss(is_reply=reply is not None)
     if seconds and request.is_awaited:
         with nullcontext() if reply is None else execution.checks.as_one_step():
-            execution.time.run_for(seconds)
+            _wait(execution, request, seconds)
     return execution.rule_run.noted(request.timed_out(reply, seconds))
 
 
@@ -137,6 +140,17 @@ def _lose_request(execution: Execution[Any], request: Request[T], seconds: float
     if late and request.send_late is not None:
         execution.rule_run.hold_write(request.send_late, late)
     return result
+
+
+def _wait(execution: Execution[Any], request: Request[Any], seconds: float) -> bool:
+    """Let that many seconds pass. Return False as soon as the caller gives up."""
+    __tracebackhide__ = True
+    if request.has_given_up is None:
+        execution.time.run_for(seconds)
+        return True
+    if request.has_given_up():
+        return False
+    return not execution.time.run_until(request.has_given_up, execution.time.after(seconds))
 
 
 def present_cut_off(execution: Execution[Any]) -> Absence | None:
@@ -162,8 +176,7 @@ def _failure_by_cut_off(
     patience = max(min(request.timeout, request.connect_timeout) - (now - began), 0)
     if now + patience <= cut_off.end or not request.is_awaited:
         return patience
-    execution.time.run_for(cut_off.end - now)
-    return None
+    return None if _wait(execution, request, cut_off.end - now) else 0
 
 
 def events_get_through(execution: Execution[Any], deadline: float) -> bool:
@@ -175,13 +188,17 @@ def events_get_through(execution: Execution[Any], deadline: float) -> bool:
     return cut_off.end <= execution.time.now
 
 
-def breaks_watch(execution: Execution[Any]) -> bool:
-    """Return whether the watch that the present call reads breaks, and its new events are lost."""
+def watch_break(
+    execution: Execution[Any], ways: Iterable[WatchBreak] = (WatchBreak.RESET,)
+) -> WatchBreak | None:
+    """Return how the watch that the present call reads breaks, so that its new events are lost."""
     rule_run = execution.rule_run
     if rule_run is None or not rule_run.may_lose:
-        return False
-    rule_run.offer(Interruption.BROKEN_WATCH, When.BEFORE)
-    return rule_run.inject(Interruption.BROKEN_WATCH, When.BEFORE) is not None
+        return None
+    for way in ways:
+        rule_run.offer(Interruption.BROKEN_WATCH, When.BEFORE, second=way.value)
+    place = rule_run.inject(Interruption.BROKEN_WATCH, When.BEFORE)
+    return None if place is None else WatchBreak(place.second)
 
 
 def _planned_seconds(request: Request[Any], place: Place) -> float:
