@@ -10,6 +10,7 @@ from tests.stateful.phases.test_margins import sections
 from tests.stateful.traffic_apps import manifest, write
 from wavetank import Behaviour
 from wavetank.stateful import KubeMachine, requests_succeed
+from wavetank.stateful.pass_warnings import NothingTested
 
 pytestmark = pytest.mark.slow
 
@@ -95,9 +96,9 @@ def test_pods_that_may_not_have_more_cpu_get_other_remedies(machine, limits, fix
 
 
 @pytest.mark.usefixtures("only_singles")
-def test_set_load_warns_if_only_an_autoscaler_notices_an_overload(machine):
+def test_set_load_is_undecided_if_only_an_autoscaler_notices_an_overload(machine):
     documents = [*server(replicas=1), autoscaler(2)]
-    with pytest.warns(UserWarning, match="only their autoscaler notices; declare cpu_load"):
+    with pytest.raises(NothingTested, match="only their autoscaler notices; declare cpu_load"):
         run_test(machine(documents, **peak("9")))
 
 

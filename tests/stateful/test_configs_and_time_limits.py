@@ -70,11 +70,9 @@ def test_a_limit_that_only_the_delays_exceed_fails():
 
 
 @pytest.mark.slow
-def test_a_loop_in_which_only_delays_pass_ends(monkeypatch):
-    monkeypatch.setattr("wavetank.stateful.execution.endless_loops.MAX_REPEATS", 5)
-
+def test_a_loop_in_which_only_delays_pass_ends():
     class Spin(Quiet):
-        @procedure(within=1)
+        @procedure(within=10)  # only the loop takes so long
         def spin(self):
             began = self.state.clock
             for node in "n1", "n2", "n1":
@@ -82,7 +80,7 @@ def test_a_loop_in_which_only_delays_pass_ends(monkeypatch):
             while self.state.clock > began + 2:
                 self.kubectl.cordon("n1")
 
-    with pytest.raises(AssertionError, match="never finishes"):
+    with pytest.raises(AssertionError, match="within=10"):
         run_test(Spin)
 
 
