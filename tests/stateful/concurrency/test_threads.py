@@ -116,6 +116,7 @@ def test_each_client_and_thread_has_its_own_identity():
             assert not hasattr(LOCAL, "name")
             LOCAL.name = name
             time.sleep(1)
+            assert threading.main_thread().is_alive()
             is_main = threading.current_thread() is threading.main_thread()
             return LOCAL.name, is_main, threading.get_ident()
 

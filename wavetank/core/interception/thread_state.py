@@ -80,6 +80,16 @@ def _offset_of_key() -> int:
     return next(e for e in offsets if ctypes.c_void_p.from_address(state + e).value == id(key))
 
 
+class _MainThread(threading.Thread):
+    """The main thread of a simulated process, which its other threads do not outlive."""
+
+    def is_alive(self) -> bool:
+        return True
+
+    def join(self, timeout: float | None = None) -> None:
+        threading.Event().wait(timeout)
+
+
 class ThreadStates:
     """The simulated threads of the calling thread. ``present`` is the one that runs, if any."""
 
@@ -109,8 +119,11 @@ class ThreadState:
     def __init__(self, states: ThreadStates, thread: threading.Thread | None = None) -> None:
         self._states = states
         self.ident = next(_identifiers)
+        self.thread: threading.Thread
+        self.main: threading.Thread
         if thread is None:
-            self.main = self.thread = threading.Thread(name="MainThread", daemon=False)
+            self.thread = _MainThread(name="MainThread", daemon=False)
+            self.main = self.thread
         else:
             self.main = threading.main_thread()
             self.thread = thread

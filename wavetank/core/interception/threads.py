@@ -24,7 +24,7 @@ def patch_threads(patches: Patches, threads: Threads) -> None:
     """Simulate all locks and queues, and the threads that simulated code starts."""
     patch_locks(patches, threads)
     _patch_simple_queue(patches, threads)
-    is_running: WeakKeyDictionary[Thread, bool] = WeakKeyDictionary()
+    is_running: WeakKeyDictionary[Thread, bool] = WeakKeyDictionary({current_thread(): True})
     real = dict(vars(Thread))
 
     def start(thread: Thread) -> None:
