@@ -7,7 +7,6 @@ from functools import partial, partialmethod
 from typing import Any, Self
 
 import grpc
-from grpc._channel import _InactiveRpcError, _RPCState
 
 from wavetank.programs.libraries.grpc_calls import CANCELLED, OK, ClientEnd, Method
 
@@ -91,16 +90,16 @@ class _MultiCallable:
 
     def future(
         self, request: Any, timeout: float | None = None, metadata: Any = None, *_: Any, **__: Any
-    ) -> _Call:
+    ) -> RpcCall:
         end = self._start(timeout, metadata)
         requests = request if self._sends_many else [request]
         if isinstance(requests, LIST_ITERATORS):
             _send_all(end, requests)
         else:
             end.runtime.start(partial(_send_all, end, requests))
-        return _Call(end)
+        return RpcCall(end)
 
-    def with_call(self, *args: Any, **options: Any) -> tuple[Any, _Call]:
+    def with_call(self, *args: Any, **options: Any) -> tuple[Any, RpcCall]:
         __tracebackhide__ = True
         call = self.future(*args, **options)
         return call.result(), call
@@ -123,12 +122,19 @@ def _send_all(end: ClientEnd, requests: Iterable[Any]) -> None:
     end.send(None)
 
 
-class _Call:
-    """A call, its future and the iterator of its responses."""
+@grpc.Call.register
+class RpcCall(grpc.RpcError):  # type: ignore[misc]
+    """As in grpcio, a call is also its future, the iterator of its responses, and its error."""
 
     def __init__(self, end: ClientEnd) -> None:
+        super().__init__()
         self._end = end
         self._response: Any = None
+
+    def __str__(self) -> str:
+        return f"status = {self.code()}, details = {self.details()!r}"
+
+    debug_error_string = __str__
 
     def __iter__(self) -> Iterator[Any]:
         return self
@@ -141,7 +147,7 @@ class _Call:
             return response
         if end.status == OK:
             raise StopIteration
-        raise _InactiveRpcError(_RPCState((), (), (), self.code(), self.details()))
+        raise self
 
     def result(self, timeout: float | None = None) -> Any:
         __tracebackhide__ = True

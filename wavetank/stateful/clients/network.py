@@ -68,7 +68,7 @@ class Request(Generic[T]):
     has_given_up: Callable[[], bool] | None = None
 
     def exchange(self, execution: Execution[Any]) -> T:
-        """Send it with :func:`exchange`, which the layers below ``clients/`` cannot import."""
+        """Send it with :func:`exchange`, which the packages below ``clients/`` cannot import."""
         __tracebackhide__ = True
         return exchange(execution, self)
 
