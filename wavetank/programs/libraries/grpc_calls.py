@@ -26,6 +26,8 @@ CANCELLED = Status("CANCELLED", "Locally cancelled by application!")
 DEADLINE_EXCEEDED = Status("DEADLINE_EXCEEDED", "Deadline Exceeded")
 SOCKET_CLOSED = Status("UNAVAILABLE", "Socket closed")
 
+_URL_SAFE = str.maketrans("+/", "-_")
+
 _REQUIRES_LEADER = ("hasleader", "true")
 """The metadata of ``clientv3.WithRequireLeader``."""
 
@@ -83,7 +85,8 @@ class ClientEnd:
             self.end(SOCKET_CLOSED if connection.has_ended else DEADLINE_EXCEEDED)
         if self.status is not None:
             return None
-        data = json.loads(connection.read(connection.received.index(b"\n") + 1))
+        line = connection.read(connection.received.index(b"\n") + 1)
+        data = json.loads(line, object_hook=_with_url_safe_bytes)
         if isinstance(data, list):
             self.end(Status(*data))
             return None
@@ -97,6 +100,15 @@ class ClientEnd:
         self.connection.close()
         self.connection.on_change()
         return True
+
+
+def _with_url_safe_bytes(fields: Message) -> Message:
+    """protobuf decodes bytes with ``urlsafe_b64decode``, which warns of ``+`` since Python 3.15."""
+    for name in fields.keys() & ("key", "value"):
+        fields[name] = fields[name].translate(_URL_SAFE)
+    if "keys" in fields:
+        fields["keys"] = [each.translate(_URL_SAFE) for each in fields["keys"]]
+    return fields
 
 
 def _line(data: object) -> bytes:
