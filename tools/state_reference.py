@@ -41,7 +41,7 @@ CACHE = 'plane.servers["api-1"].cache'
 
 SECTIONS = {
     "Raft": {
-        "RaftGroup": Row("group", "node running leaders leader"),
+        "RaftGroup": Row("group", "clock node running leaders leader"),
         "Member": Row("group.members[member]", "running_memory"),
         "VolatileState": Row("group.members[member].running_memory()"),
         "Node": Row(NODE, "is_learner"),

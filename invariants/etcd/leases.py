@@ -70,13 +70,11 @@ def lease_times(
         return leases
     tracker = leases.times
     match observation:
-        # The second counts as stable (1) only if a leader was able to expire leases.
-        case SecondPassed():
-            return evolve(
-                leases,
-                now=leases.now + 1,
-                times=tracker.after_stable_seconds(_has_stable_leader(before)),
-            )
+        # Seconds count as stable only if a leader was able to expire leases.
+        case SecondPassed(seconds):
+            stable = seconds if _has_stable_leader(before) else 0
+            times = tracker.after_stable_seconds(stable)
+            return evolve(leases, now=leases.now + seconds, times=times)
         case BecameLeader():
             return evolve(leases, times=tracker.failed_over())
         case Invoked(InFlightCall(call, _, LeaseGrant(id=lease) | LeaseKeepAlive(lease))):

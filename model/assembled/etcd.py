@@ -16,7 +16,7 @@ from wavetank.model.etcd.client import WatchSubscription
 from wavetank.model.etcd.client_actions import GiveUp, oldest_pending_call
 from wavetank.model.etcd.cluster import EtcdConfig, EtcdState, apply_raft_transition, start_etcd
 from wavetank.model.etcd.compound_actions import COMPOUND_ACTIONS
-from wavetank.model.etcd.lease_actions import PART_OF_SECOND_RULE
+from wavetank.model.etcd.lease_actions import WAIT_RULES
 from wavetank.model.etcd.own_clients import OWN_CLIENT_RULES, OpenOwnWatch
 from wavetank.model.etcd.raft_adapter import newest_configuration
 from wavetank.model.etcd.watch_actions import FillStream, OpenWatch, ReceiveWatch
@@ -142,7 +142,7 @@ ETCD: Model[EtcdState] = Model(
         *lifted_raft_rules(),
         *COMPOUND_ACTIONS,
         *OWN_CLIENT_RULES,
-        PART_OF_SECOND_RULE,
+        *WAIT_RULES,
     ),
     components=(
         Component("raft", _get_raft_group),

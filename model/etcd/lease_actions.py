@@ -25,7 +25,12 @@ from wavetank.model.etcd.lease_requests import (
     LeaseRevoke,
     LeaseTimeToLive,
 )
-from wavetank.model.etcd.lessor import LeaseTimer, next_lessor_request, tick_lease_timers
+from wavetank.model.etcd.lessor import (
+    LeaseTimer,
+    next_lessor_request,
+    seconds_until_due,
+    tick_lease_timers,
+)
 from wavetank.model.etcd.observed import SecondPassed
 from wavetank.model.etcd.raft_adapter import propose_call, with_server_state
 from wavetank.model.etcd.requests import Compare, Put, Request, Txn, TxnReply
@@ -83,6 +88,18 @@ class PassPartOfSecond(Action):
 
 
 @frozen
+class PassSeconds(Action):
+    """Several ``seconds`` pass for every lease. No expiry or checkpoint is due before their end."""
+
+    CEDES_NAME = True
+
+    seconds: int
+
+    def sentence(self) -> str:
+        return f"{self.seconds} seconds pass"
+
+
+@frozen
 class RunLessor(OfServer):
     """The lessor of ``server`` proposes a lease revocation or checkpoint that is due."""
 
@@ -104,6 +121,25 @@ def _has_leases(state: EtcdState) -> bool:
     return any(server.store.leases for _, server in state.servers())
 
 
+def seconds_until_lessor_acts(state: EtcdState) -> int | None:
+    """Return the seconds until the next expiry or checkpoint, or None if no timer is running."""
+    if not tracks_lease_expiry(state):
+        return None
+    interval = state.config.servers.checkpoint_interval
+    timers = (each for _, server in state.servers() for each in (server.lessor or {}).values())
+    delays = (seconds_until_due(each, interval) for each in timers)
+    return min((each for each in delays if each is not None), default=None)
+
+
+def _why_not_pass_seconds(state: EtcdState, action: PassSeconds) -> str | None:
+    due = seconds_until_lessor_acts(state)
+    if due is None:
+        return "no lease is counting down"
+    if action.seconds < 1:
+        return "at least one second must pass"
+    return "a lease expiry or checkpoint is due first" if due < action.seconds else None
+
+
 def _why_not_pass_second(state: EtcdState, action: PassSecond | PassPartOfSecond) -> str | None:
     if not _has_leases(state):
         return "no lease exists"
@@ -113,14 +149,13 @@ def _why_not_pass_second(state: EtcdState, action: PassSecond | PassPartOfSecond
     return "a lease expiry or checkpoint is due first" if lessor_has_work else None
 
 
-def _pass_second(state: EtcdState, action: PassSecond | PassPartOfSecond) -> EtcdTransition:
-    spared = action.leases if isinstance(action, PassPartOfSecond) else ()
+def count_down(state: EtcdState, seconds: int = 1, spared: tuple[int, ...] = ()) -> EtcdTransition:
+    """Let time pass for every lease but the ``spared`` ones."""
     for server_id, server in state.servers():
         if server.lessor:
-            state = state.with_server(
-                server_id, evolve(server, lessor=tick_lease_timers(server.lessor, spared))
-            )
-    return Transition(state, (SecondPassed(),))
+            lessor = tick_lease_timers(server.lessor, seconds, spared)
+            state = state.with_server(server_id, evolve(server, lessor=lessor))
+    return Transition(state, (SecondPassed(seconds),))
 
 
 def _why_not_run_lessor(state: EtcdState, action: RunLessor) -> str | None:
@@ -203,7 +238,7 @@ def tracks_lease_expiry(state: EtcdState) -> bool:
 LEASE_RULES: tuple[Rule[EtcdState], ...] = (
     Rule(
         PassSecond,
-        _pass_second,
+        lambda state, action: count_down(state),
         why_not=_why_not_pass_second,
         weight=5,
         allowed=tracks_lease_expiry,
@@ -227,11 +262,20 @@ LEASE_RULES: tuple[Rule[EtcdState], ...] = (
 )
 """The lease rules, enabled only if the servers track lease expiry."""
 
-PART_OF_SECOND_RULE: Rule[EtcdState] = Rule(
-    PassPartOfSecond,
-    _pass_second,
-    lambda state: ((),),
-    _why_not_pass_second,
-    allowed=lambda state: state.config.own_clients and _has_leases(state),
+WAIT_RULES: tuple[Rule[EtcdState], ...] = (
+    Rule(
+        PassPartOfSecond,
+        lambda state, action: count_down(state, spared=action.leases),
+        lambda state: ((),),
+        _why_not_pass_second,
+        allowed=lambda state: state.config.own_clients and _has_leases(state),
+    ),
+    Rule(
+        PassSeconds,
+        lambda state, action: count_down(state, action.seconds),
+        lambda state: ((),),
+        _why_not_pass_seconds,
+        allowed=lambda state: tracks_lease_expiry(state) and _has_leases(state),
+    ),
 )
-"""Only the waits of a test's own clients take it. No initial state allows it, so no draw does."""
+"""Only the waits of a test take them. No initial state allows them, so no draw does."""

@@ -69,14 +69,22 @@ def _start_lease_timer(lease: Lease, extension: int) -> LeaseTimer:
     return LeaseTimer(seconds + extension, seconds)
 
 
-def tick_lease_timers(lessor: Lessor, spared: tuple[int, ...] = ()) -> Lessor:
-    """Return the lessor with one second taken off every lease but the ``spared`` ones."""
+def tick_lease_timers(lessor: Lessor, seconds: int, spared: tuple[int, ...] = ()) -> Lessor:
+    """Return the lessor with ``seconds`` taken off every lease but the ``spared`` ones."""
     return FrozenMap(
         {
-            lease_id: timer if lease_id in spared else evolve(timer, left=max(timer.left - 1, 0))
-            for lease_id, timer in lessor.items()
+            lease: timer if lease in spared else evolve(timer, left=max(timer.left - seconds, 0))
+            for lease, timer in lessor.items()
         }
     )
+
+
+def seconds_until_due(timer: LeaseTimer, checkpoint_interval: int) -> int | None:
+    """Return the seconds until a lease's revocation or checkpoint is due, or None if neither is."""
+    if not timer.noted:
+        return None
+    left_when_due = max(timer.noted - checkpoint_interval, 0) if checkpoint_interval > 0 else 0
+    return max(timer.left - left_when_due, 0)
 
 
 def next_lessor_request(
@@ -86,8 +94,6 @@ def next_lessor_request(
     checkpoints.
     """
     for lease, each in lessor.items():
-        if each.noted and not each.left:
-            return LeaseRevoke(lease)
-        if 0 < checkpoint_interval <= each.noted - each.left:
-            return LeaseCheckpoint(lease, each.left)
+        if seconds_until_due(each, checkpoint_interval) == 0:
+            return LeaseCheckpoint(lease, each.left) if each.left else LeaseRevoke(lease)
     return None

@@ -178,10 +178,13 @@ class ProgressSeen(AboutClient):
 
 @frozen
 class SecondPassed(Observation):
-    """One second passed on every clock."""
+    """One second passed on every clock, or several ``seconds`` in which nothing was due."""
+
+    seconds: int = 1
 
     def sentence(self) -> str:
-        return "lease timers advance by 1 second"
+        unit = "second" if self.seconds == 1 else "seconds"
+        return f"lease timers advance by {self.seconds} {unit}"
 
 
 def describe_reply(reply: Reply) -> str:

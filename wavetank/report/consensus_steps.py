@@ -14,7 +14,7 @@ from wavetank.core.traces.trace import Trace
 from wavetank.invariants.plurals import format_count
 from wavetank.model.etcd.actions import CommitBackend, RunCompaction
 from wavetank.model.etcd.call import INTERNAL_CLIENT_NAME
-from wavetank.model.etcd.lease_actions import PassSecond, RunLessor
+from wavetank.model.etcd.lease_actions import PassSecond, PassSeconds, RunLessor
 from wavetank.model.etcd.observed import Executed, SecondPassed
 from wavetank.model.etcd.own_clients import SendOwnRequest
 from wavetank.model.etcd.quiescence import Replicate
@@ -31,7 +31,7 @@ from wavetank.model.raft.group.rules import Apply, Deliver, HearDisk, PassTime, 
 from wavetank.report.model_views.raft import describe_raft_observation
 from wavetank.report.step_text import format_rule_calls, truncate_line
 
-_CLOCK_ACTIONS = (Tick, PassTime, PassSecond)
+_CLOCK_ACTIONS = (Tick, PassTime, PassSecond, PassSeconds)
 _RAFT_WORK = (Deliver, Sync, HearDisk, Apply)
 _ETCD_WORK = (Replicate, CommitBackend, RunCompaction, RunLessor, FillStream, ReceiveWatch)
 _ROUTINE_ACTIONS = (*_CLOCK_ACTIONS, *_RAFT_WORK, *_ETCD_WORK)

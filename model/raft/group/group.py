@@ -6,7 +6,7 @@ messages it sends on the network.
 
 from __future__ import annotations
 
-from collections.abc import Hashable
+from collections.abc import Callable, Hashable
 
 from attrs import field
 
@@ -61,7 +61,7 @@ class RaftGroup(SupportsVars):
       connected before etcd counts on their link (``etcd/peer_links.py``).
     - ``silent_links``: likewise, the seconds until etcd notices that their link carries nothing.
     - ``earlier_entries``: the log entries from before the run that etcd counts to judge a learner.
-    - ``clock``: in the state that a test of Raft or etcd gets, the simulated seconds. Not compared.
+    - ``read_clock``: returns ``clock``. Not compared.
     """
 
     config: RaftConfig
@@ -78,10 +78,17 @@ class RaftGroup(SupportsVars):
     new_links: FrozenMap[tuple[MemberId, MemberId], int] = FrozenMap()
     silent_links: FrozenMap[tuple[MemberId, MemberId], int] = FrozenMap()
     earlier_entries: int = field(default=0, metadata=UNDIGESTED_STATE)
-    clock: int = field(default=0, eq=False, repr=False, metadata={"digest": False})
+    read_clock: Callable[[], int] = field(
+        default=int, eq=False, repr=False, metadata={"digest": False}
+    )
 
     def _short_repr(self) -> str:
         return f"<RaftGroup of members {self.ids}, led by {self.leader()}>"
+
+    @property
+    def clock(self) -> int:
+        """In the state that a test of Raft or etcd gets, the simulated seconds."""
+        return self.read_clock()
 
     def node(self, member: MemberId) -> Node | None:
         """Return the running node of ``member``, or None while it is down."""

@@ -4,17 +4,26 @@ One simulated second is ``election_timeout`` ticks, because etcd's default elect
 second (``--election-timeout=1000``). Crashed members stay down and cut links stay cut until they
 are healed. As in ``FairSchedule``, the methods yield enabled actions, and read the resulting state
 when they are resumed.
+
+A second is *idle* if it changes nothing, except that leases count down. Every later second would
+repeat it, so a wait then jumps to its end, or to the second before the next expiry or checkpoint.
+While leases count down, it jumps only if nobody has read the time in the idle second.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Iterable, Iterator
+from collections.abc import Callable, Generator, Hashable, Iterable, Iterator
 from contextlib import contextmanager
 from typing import Any
 
-from wavetank.model.etcd.lease_actions import PassPartOfSecond, PassSecond
+from wavetank.model.etcd.lease_actions import (
+    PassPartOfSecond,
+    PassSecond,
+    PassSeconds,
+    count_down,
+    seconds_until_lessor_acts,
+)
 from wavetank.model.etcd.ticks import needs_ticks
-from wavetank.model.evolve import evolve
 from wavetank.model.interface import Action, Model
 from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.group.rules import Heal, ReportSnapshot, Restart, Tick
@@ -38,6 +47,9 @@ class RaftSchedule:
     before_time_passes: Callable[[int], Action | int] | None = None
     """As in ``FairSchedule``."""
 
+    limit_jump: Callable[[int], int] = int
+    """Returns how many of these seconds of a lease may pass at once."""
+
     def __init__(self, model: Model[Any], current: Callable[[], Any]) -> None:
         self._model = model
         self._current = current
@@ -50,14 +62,11 @@ class RaftSchedule:
         self._skips_idle_ticks = False
         self._late_leases: set[int] = set()
         self._without_work: object = None
+        self._is_time_read = False
 
-    def with_clock(self, state: Any) -> Any:
-        """Return an equal state whose ``clock`` is the current time."""
-        if not self.clock:
-            return state
-        group = self._group_of(state)
-        timed = evolve(group, clock=self.clock)
-        return timed if group is state else evolve(state, group=timed)
+    def note_time_read(self) -> None:
+        """Record that the user's code may have learnt the time, or what a lease has left."""
+        self._is_time_read = True
 
     @contextmanager
     def skipping_idle_ticks(self) -> Iterator[None]:
@@ -105,26 +114,49 @@ class RaftSchedule:
         """Yield the steps of that many seconds, and the work that is due at their end."""
         yield from self._work()
         end = self.clock + seconds
-        is_idle = False
+        longest_jump = 0
         while self.clock < end:
-            jump = end - self.clock if is_idle else 1
-            step = jump if self.before_time_passes is None else self.before_time_passes(jump)
+            idle = self._idle_seconds(min(longest_jump, end - self.clock))
+            wanted = max(idle, 1)
+            step = wanted if self.before_time_passes is None else self.before_time_passes(wanted)
             if isinstance(step, Action):
                 yield step
                 yield from self._work()
-                is_idle = False
+                longest_jump = 0
                 continue
             self.clock += step
-            if not is_idle:  # after an idle second, every later one would repeat it
-                before = self._current()
-                has_late_leases = bool(self._late_leases)
-                if self._skips_idle_ticks and not needs_ticks(self._group_of(before)):
-                    yield from self._one_second(0)
-                    is_idle = self._current() is before
-                else:
-                    yield from self._one_second(self.ticks_per_second)
-                    is_idle = self.idle_view(self._current()) == self.idle_view(before)
-                is_idle &= not has_late_leases
+            if not idle:
+                longest_jump = yield from self._watched_second(end - self.clock)
+            elif self._seconds_until_due() is not None:
+                yield PassSeconds(step) if step > 1 else PassSecond()
+
+    def _seconds_until_due(self) -> int | None:
+        state = self._current()
+        return None if state is self._group_of(state) else seconds_until_lessor_acts(state)
+
+    def _idle_seconds(self, limit: int) -> int:
+        """Return how many of these seconds come before the one in which a lessor acts."""
+        due = self._seconds_until_due() if limit else None
+        return limit if due is None else min(limit, max(due - 1, 0))
+
+    def _watched_second(self, seconds_left: int) -> Generator[Action, None, int]:
+        """Yield the steps of a second. Return how many may pass at once after it, or else 0."""
+        before = self._current()
+        has_late_leases = bool(self._late_leases)
+        has_ticks = not self._skips_idle_ticks or needs_ticks(self._group_of(before))
+        self._is_time_read = False
+        yield from self._one_second(self.ticks_per_second if has_ticks else 0)
+        if has_late_leases or not seconds_left:
+            return 0
+        jump = seconds_left
+        if self._seconds_until_due() is not None:
+            jump = self.limit_jump(self._idle_seconds(seconds_left))
+            if jump < 2 or self._is_time_read:
+                return 0
+            before = count_down(before).state
+        after = self._current()
+        is_idle = self.idle_view(after) == self.idle_view(before) if has_ticks else after == before
+        return jump if is_idle else 0
 
     def _one_second(self, ticks: int) -> Iterator[Action]:
         for _ in range(ticks):

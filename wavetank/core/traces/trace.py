@@ -23,6 +23,7 @@ Format 15 stores a renamed invariant under its former name (``former_names``).
 It has the values of a rule's arguments, but not their choices or their origin in a Bundle.
 It does not state the feature gate that a StatefulSet's ``maxUnavailable`` turned on.
 It lacks the turns and cut-offs of clients, late writes, broken watches and lagging followers.
+It lacks the action ``pass_seconds``.
 Its lost requests and replies have no length, so only those of etcd's clients take time.
 Format 14 also lacks the actions ``kubectl_create`` and ``pass_part_of_second``, and the switches
 and pauses of clients.

@@ -290,6 +290,8 @@ class EtcdClient:
         if execution.checks.is_checking:  # its steps would disturb the schedule that it interrupts
             if not is_read_only(request) or isinstance(request, LeaseKeepAlive):
                 self._reject_in_invariant(f"etcd.{method}")
+            if isinstance(request, LeaseTimeToLive) and execution.time.raft_schedule is not None:
+                execution.time.raft_schedule.note_time_read()
             aside = copy(self)
             aside._execution = execution.scratch_copy()
             return aside._send(method, request, expected)

@@ -11,6 +11,7 @@ from hypothesis.errors import InvalidDefinition
 
 from wavetank.core.errors import BadInput
 from wavetank.core.runs.fair_schedule import FairSchedule
+from wavetank.invariants.invariant import is_user_declared
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.interface import Action
 from wavetank.stateful.execution.run_status import RunPhase
@@ -71,7 +72,9 @@ class SimulatedTime:
             return None
         from wavetank.core.runs.raft_schedule import RaftSchedule  # not needed for Kubernetes
 
-        return RaftSchedule(model, lambda: execution.run.state)
+        schedule = RaftSchedule(model, lambda: execution.run.state)
+        schedule.limit_jump = self._limit_lease_jump
+        return schedule
 
     @property
     def timing(self) -> FairSchedule | RaftSchedule:
@@ -99,7 +102,16 @@ class SimulatedTime:
 
     @property
     def now(self) -> float:
-        """The clock, with the fraction of a second for which the user's code has waited."""
+        """The clock, with the fraction of a second for which the user's code has waited.
+
+        Whatever tells that code the time, or answers it by the time, reads this.
+        """
+        if self.raft_schedule is not None:
+            self.raft_schedule.note_time_read()
+        return self._unwatched_now
+
+    @property
+    def _unwatched_now(self) -> float:
         return max(self.clock, self._last_deadline)
 
     def after(self, seconds: float) -> float:
@@ -129,6 +141,14 @@ class SimulatedTime:
             return max(seconds - 1, 1) if own.false_since else seconds
         with execution.checks.looking_ahead():
             return own.limit_jump(execution.machine, execution.checks.is_initialized, seconds)
+
+    def _limit_lease_jump(self, seconds: int) -> int:
+        """Return how many idle seconds of a lease may pass at once, if nobody reads the time."""
+        execution = self._execution
+        execution.check_last_action()  # it may read the time
+        if any(map(is_user_declared, execution.run.checker.invariants)):  # they get the timers
+            return 1
+        return seconds if execution.rule_run is None else execution.rule_run.limit_jump(seconds)
 
     def steps_for(self, action: Action) -> Iterable[Action]:
         """Return the steps to take for an action. With fair time, work comes before waiting."""
@@ -205,7 +225,7 @@ class SimulatedTime:
 
         def step() -> bool:
             __tracebackhide__ = True
-            seen = self.now if is_users else inf
+            seen = self._unwatched_now if is_users else inf
             if (action := next(steps, None)) is None:
                 self._last_deadline = max(self._last_deadline, deadline)
                 return self.now > seen  # an idle etcd takes no steps

@@ -66,9 +66,12 @@ class StatesWithEvents:
             if (raft := execution.time.raft_schedule) is None:
                 return state
             if self._state is not state or self._clock != raft.clock:
+                # Not needed for Kubernetes.
+                from wavetank.stateful.execution.watched_time import with_watched_time
+
                 self._state = state
                 self._clock = raft.clock
-                self._handed_out = raft.with_clock(state)
+                self._handed_out = with_watched_time(state, raft.clock, raft.note_time_read)
         elif self._state is not state:
             plane = control_plane_of(state)
             linked = evolve(plane, past_events=_RunEvents(execution))
