@@ -5,18 +5,20 @@ Nothing is assumed about a controller except the kinds it declares and the write
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
 import attrs
 from attrs import frozen
 
 from wavetank.invariants.ghosts import empty_map, ghost
+from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.model.api.coordination import Lease
 from wavetank.model.api.meta import is_deleting, key_of
+from wavetank.model.apiserver.requests import Request, request_target
 from wavetank.model.client.controller import Controller
 from wavetank.model.client.election_state import LEADER_LEASE_NAMESPACE
-from wavetank.model.client.observed import ReconcileRan
+from wavetank.model.client.observed import Asked, ReconcileRan
 from wavetank.model.client.process import RunningProgram
 from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
@@ -63,6 +65,18 @@ def registered_controllers() -> Mapping[ProcessName, Controller]:
 def controller_for_process(process: str) -> Controller | None:
     """Return the user-supplied controller that runs as this process, or None."""
     return _registered.get(component_name_of(ProcessName(process)))
+
+
+def request_listener(listen: Callable[[str], None]) -> Invariant:
+    """Return an invariant that always holds, and reports the kind of each controller's request."""
+
+    def report(before: Any, action: Any, after: Any, observed: tuple[Asked, ...]) -> Iterator[str]:
+        for call in observed:
+            if controller_for_process(call.process) and isinstance(call.request, Request):
+                listen(request_target(call.request)[0])
+        yield from ()
+
+    return Invariant("request_listener", "kube", Kind.TRANSITION, "", report, "", sees=(Asked,))
 
 
 def controller_that_wrote(write: ApiEvent) -> Controller | None:

@@ -1,8 +1,10 @@
 """A wait in etcd jumps to the next expiry or checkpoint, and ends as it would second by second."""
 
 import pickle
+import time
 from contextlib import nullcontext
 from copy import deepcopy
+from datetime import datetime
 from random import Random
 
 import pytest
@@ -96,6 +98,9 @@ TIME_READERS = {
     "timer": lambda cluster: lease_timer(cluster.state).left,
     "text of the timer": lambda cluster: repr(lease_timer(cluster.state)),
     "ttl": lambda cluster: cluster.etcd_client().lease_time_to_live(cluster.lease).ttl,
+    "time": lambda cluster: time.time(),
+    "monotonic": lambda cluster: time.monotonic(),
+    "datetime": lambda cluster: datetime.now(),
 }
 
 
@@ -120,7 +125,7 @@ def test_an_invariant_that_reads_the_time_sees_each_second(tank_simulation, read
     assert len(seen) >= 8
 
 
-@pytest.mark.parametrize("reader", ["clock", "timer"])
+@pytest.mark.parametrize("reader", ["clock", "timer", "time"])
 def test_a_condition_that_reads_the_time_sees_each_second(tank_simulation, reader):
     cluster = tank_simulation(machine=EtcdMachine)
     cluster.etcd_client().lease_grant(DAY)

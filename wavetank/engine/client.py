@@ -71,6 +71,7 @@ class SearchBudget:
       other assumptions share as many.
     - ``repair_steps``: that limit for ending those faults early.
     - ``reads_only_etcd``: whether its claims and options allow the slice for claims about etcd.
+    - ``tests_only_controllers``: whether they allow the slice for the user's controllers.
     - ``has_procedure``: whether the injections are what the test is about, and so come early.
     """
 
@@ -85,6 +86,7 @@ class SearchBudget:
     inside_steps: float = 0
     repair_steps: float = 0
     reads_only_etcd: bool = False
+    tests_only_controllers: bool = False
     has_procedure: bool = False
 
 

@@ -4,7 +4,8 @@ After a pass, the whole cluster gets its single disturbances. A failure stays on
 its assumptions then name. If other workloads may affect the slice, a failure is repeated on the
 whole cluster instead, and so is the search after a pass.
 
-Claims about etcd have a slice without workloads. Its failures are always repeated on the whole.
+Claims about etcd have a slice without workloads, and the user's controllers one without nodes. The
+failures of those two are always repeated on the whole.
 
 A slice also has what its workloads call, whatever serves an admission webhook, and a few workloads
 that could take its room or delay a drain. If the user's code names another object during a run, the
@@ -31,12 +32,13 @@ from wavetank.core.variants.convergence import NotConverged
 from wavetank.engine.client import Client, F, TimelineOutcome
 from wavetank.engine.coverage import Coverage
 from wavetank.engine.setup import Setup
-from wavetank.engine.slices import ETCD_SLICE, Reduction, Scope, why_not_sliced
+from wavetank.engine.slices import CONTROLLER_SLICE, ETCD_SLICE, Reduction, Scope, why_not_sliced
 from wavetank.engine.thresholds import with_fewest_assumptions
 from wavetank.engine.timelines import new_timeline_search, play_search
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.plurals import format_count
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
+from wavetank.search.reduction.controller_slice import leaves_out_objects
 from wavetank.search.reduction.dependencies import WORKLOAD_KINDS, Unit
 from wavetank.search.reduction.plan import SlicePlan
 from wavetank.search.reduction.reads import ClaimReads, OutsideSlice
@@ -60,6 +62,11 @@ MAX_WIDENINGS = 25
 WHOLE_CLUSTER_SHARE = 0.2
 """The steps for the whole cluster after a pass on the slice, in the unit of ``STAGE_SHARES``."""
 
+WORKLOADS_SHARE = 0.75
+"""That share if the slice for controllers has left workloads out. Their single disturbances then
+get as many steps as in a machine without controllers or claims.
+"""
+
 MAX_NAMED = 4
 """Most workloads that the summary names in one list."""
 
@@ -73,6 +80,8 @@ def search_reduced(client: Client[F], coverage: Coverage, search: Search[F]) -> 
     """Call ``search`` for a slice of the client's cluster, and for the whole of it as needed."""
     if client.budget.reduces and client.budget.reads_only_etcd:
         return _search_etcd_slice(client, coverage, search) or search(client, coverage)
+    if client.budget.reduces and client.budget.tests_only_controllers:
+        return _search_controller_slice(client, coverage, search) or search(client, coverage)
     setup = client.setups.under()
     plane = control_plane_of(setup.start.state)
     workloads = sum(each.kind in WORKLOAD_KINDS for each in plane.config.objects)
@@ -105,9 +114,7 @@ def _search_etcd_slice(
     except OutsideSlice as outside:
         if not (reason := outside.reads.everything):
             return _search_etcd_slice(client, coverage, search, evolve(sliced, reads=outside.reads))
-        coverage.reduction = (
-            detail(f"the timelines ran on the whole cluster, because the test {reason}"),
-        )
+        coverage.reduction = (_ran_on_whole(f"the test {reason}"),)
         return None
     outcome, sample = _play_first_singles(client)
     nodes = control_plane_of(client.setups.under().start.state).nodes
@@ -118,13 +125,50 @@ def _search_etcd_slice(
             f"{len(kept.nodes):,} of {format_count(len(nodes), 'kubelet')}, without workloads or "
             "controllers"
         ),
-        with_brief(
-            f"the whole cluster had {sample} single disturbances and the random runs "
-            "(reduce = False searches it)",
-            "sampled: runs with workloads",
-        ),
+        with_brief(_describe_sample(sample), "sampled: runs with workloads"),
     )
     return outcome
+
+
+def _search_controller_slice(
+    client: Client[F], coverage: Coverage, search: Search[F]
+) -> TimelineOutcome[F] | None:
+    """Return the outcome from that slice, or None if the whole cluster must be searched."""
+    try:
+        with client.setups.reduced(CONTROLLER_SLICE):
+            outcome = search(client, coverage)
+        if outcome.failing_timeline is not None:
+            coverage.reduction = (FAILED_ONLY_ON_SLICE,)
+            return _repeat_on_whole(client, CONTROLLER_SLICE, outcome)
+    except OutsideSlice as outside:
+        coverage.reduction = (_ran_on_whole(f"the test {outside.reads.everything}"),)
+        return None
+    except NotConverged:
+        coverage.reduction = (_ran_on_whole("it does not start without its nodes"),)
+        return None
+    has_workloads = leaves_out_objects(client.setups.under().start.config)
+    share = WORKLOADS_SHARE if has_workloads else WHOLE_CLUSTER_SHARE
+    outcome, sample = _play_first_singles(client, share)
+    coverage.reduction = (
+        with_brief(
+            "these timelines ran on a slice without nodes, workloads or their controllers, which "
+            "cannot affect your controllers",
+            "sampled: the whole cluster (the search ran on a subset without nodes or workloads)",
+        ),
+        detail(_describe_sample(sample)),
+    )
+    return outcome
+
+
+def _ran_on_whole(reason: str) -> str:
+    return detail(f"the timelines ran on the whole cluster, because {reason}")
+
+
+def _describe_sample(count: str) -> str:
+    return (
+        f"the whole cluster had {count} single disturbances and the random runs "
+        "(reduce = False searches it)"
+    )
 
 
 def _why_not_sliced(setup: Setup, has_patterns: bool) -> str:
@@ -209,10 +253,12 @@ def _continue_on_whole(
         return search(client, coverage)
 
 
-def _play_first_singles(client: Client[F]) -> tuple[TimelineOutcome[F], str]:
+def _play_first_singles(
+    client: Client[F], share: float = WHOLE_CLUSTER_SHARE
+) -> tuple[TimelineOutcome[F], str]:
     """Return the outcome of the first single disturbances, and their count, such as ``3 of 4``."""
-    share = WHOLE_CLUSTER_SHARE / STAGE_SHARES[SearchStage.SINGLES]
-    search = new_timeline_search(client, only_singles=True, scale=share)
+    scale = share / STAGE_SHARES[SearchStage.SINGLES]
+    search = new_timeline_search(client, only_singles=True, scale=scale)
     outcome = play_search(client, search)
     sample = search.coverage()
     played = len(sample.singles)
@@ -326,7 +372,7 @@ def _repeat_on_whole(
                 return with_fewest_assumptions(
                     client, TimelineOutcome(moved.to_json(model), failure)
                 )
-    if sliced.is_for_etcd:
+    if sliced.is_for_etcd or sliced.is_for_controllers:
         return None
     # Another node or pod may have the part that these have in the slice.
     kinds = frozenset(type(each) for _, each in timeline.disturbances)

@@ -20,6 +20,7 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
 from wavetank.search.assumptions.durations import RUN, STARTUP
+from wavetank.search.reduction.controller_slice import ControllerWatcher, controller_slice_config
 from wavetank.search.reduction.dependencies import DependencyGraph
 from wavetank.search.reduction.etcd_slice import EtcdWatcher, etcd_slice_config
 from wavetank.search.reduction.plan import SlicePlan, plan_slice
@@ -47,7 +48,8 @@ class Reduction:
     """The ``scope`` of a search, for claims with these ``reads`` and so many ``disturbances``.
 
     ``only`` restricts the whole cluster's disturbances to some types of action. A slice that
-    ``is_for_etcd`` has no workloads. It is never stored, since its failures move to the whole.
+    ``is_for_etcd`` has no workloads, and one that ``is_for_controllers`` no nodes either. Those two
+    are never stored, since their failures move to the whole.
     """
 
     scope: Scope
@@ -55,6 +57,7 @@ class Reduction:
     disturbances: int = 2
     only: frozenset[type] | None = None
     is_for_etcd: bool = False
+    is_for_controllers: bool = False
 
     def to_text(self) -> str:
         """Return a slice as the text that traces and the example database keep."""
@@ -90,6 +93,7 @@ class Reduction:
 
 
 ETCD_SLICE = Reduction(Scope.SLICE, is_for_etcd=True)
+CONTROLLER_SLICE = Reduction(Scope.SLICE, is_for_controllers=True)
 
 
 def why_not_sliced(setup: Setup) -> str:
@@ -141,8 +145,12 @@ class ReducedSetups(Generic[S]):
     def sliced(self, reduction: Reduction, assumptions: Assumptions) -> S:
         """Return the set-up of a slice. Raises ``NotConverged``."""
         if reduction not in self._setups:
-            build = self._build_etcd_slice if reduction.is_for_etcd else self._build_slice
-            self._setups[reduction] = build(reduction)
+            if reduction.is_for_etcd:
+                self._setups[reduction] = self._build_etcd_slice(reduction)
+            elif reduction.is_for_controllers:
+                self._setups[reduction] = self._build_controller_slice()
+            else:
+                self._setups[reduction] = self._build_slice(reduction)
         setup = self._setups[reduction]
         return setup if assumptions == LUCKIEST else setup.under(assumptions)
 
@@ -186,6 +194,17 @@ class ReducedSetups(Generic[S]):
         space.ranges = whole.ranges  # the summary also covers the runs of the whole cluster
         setup = self.whole.with_config(space.config_under(LUCKIEST))
         watcher = EtcdWatcher(self.graph, reduction.reads, set())
+        return evolve(setup, known=StepCache(), assumptions=space, watcher=watcher)
+
+    def _build_controller_slice(self) -> S:
+        whole = self.whole.assumptions
+        assert whole is not None
+        config = controller_slice_config(whole.config)
+        space = whole.of_slice(config, config, (), self.graph.plane.config.warm_up)
+        space.ranges = evolve(space.ranges, endpoints=None, load_balancer=None, timer_offsets={})
+        watcher = ControllerWatcher(self.graph)
+        checker = watcher.watching(self.whole.start.checker)
+        setup = self.whole.with_config(space.config_under(LUCKIEST), checker)
         return evolve(setup, known=StepCache(), assumptions=space, watcher=watcher)
 
     def _build_slice(self, reduction: Reduction) -> S:

@@ -9,6 +9,7 @@ from typing import Any
 from wavetank.core.output.brief import with_brief
 from wavetank.engine.client import Client, F, Play, TimelineOutcome
 from wavetank.engine.progress import counting_timelines, record_covered
+from wavetank.engine.slices import CONTROLLER_SLICE
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
 from wavetank.search.climb.search import ClimbSearch
 from wavetank.search.lineage.search import LineageSearch
@@ -40,6 +41,13 @@ ETCD_SLICE_COST = 0.125
 """The steps of a timeline on the slice for etcd, for each on the example cluster, rounded up.
 
 The scheduler doubles them.
+"""
+
+LEFT_OUT_STEPS = 250
+"""What a pair on the slice for controllers is charged for the steps of all that it leaves out.
+
+Otherwise the saving would only buy more pairs. The whole cluster takes fewer steps for that, but
+spends most of its pairs on faults that no controller notices.
 """
 
 ASSURED_INJECTIONS = 200
@@ -74,6 +82,8 @@ def new_timeline_search(
         search.lower_limit(SearchStage.PAIRS, CLIMB_SHARE * steps)
     if assumptions.leaders:
         search.lower_limit(SearchStage.VARIATIONS, inf)
+    if client.setups.reduction == CONTROLLER_SLICE:
+        search.add_charge(SearchStage.PAIRS, LEFT_OUT_STEPS)
     if not only_singles and (client.budget.inside_steps or client.budget.has_procedure):
         _set_limits_inside_rules(client, search, scale)
     return search

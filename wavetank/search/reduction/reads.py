@@ -41,7 +41,8 @@ _SLICED_CONFIG_FIELDS = frozenset(
 )
 _NAMED_QUERIES = frozenset((*WORKLOAD_QUERIES, *SERVICE_QUERIES, REQUEST_QUERY))
 _LOOKUPS = frozenset(("get", "object", "stored_object"))
-_LISTS = frozenset(("objects", "stored_objects"))
+OBJECT_QUERIES = _LOOKUPS | {"objects", "stored_objects"}
+"""The queries whose first argument is a kind."""
 
 _CREATORS = {
     "Pod": WORKLOAD_DEPENDENTS.keys(),
@@ -139,6 +140,9 @@ class ReadWatcher:
 
     def note_etcd_clients(self, reason: str) -> None:
         """Record a dependence on controllers or kubelets. A slice of workloads has them."""
+
+    def note_time(self) -> None:
+        """Record that the user's code reads the time. It passes alike on a slice with nodes."""
 
     def note_host_readiness(self) -> None:
         """Record that the readiness of a host is read."""
@@ -283,7 +287,7 @@ class WatchedState:
 
     def __getattr__(self, name: str) -> Any:
         value = getattr(self._state, name)
-        if name in _NAMED_QUERIES or name in _LOOKUPS or name in _LISTS:
+        if name in _NAMED_QUERIES or name in OBJECT_QUERIES:
             return self._watched(name, value)
         if name == "config":
             return _WatchedConfig(value, self._watcher)

@@ -109,6 +109,7 @@ class TimelineSearch:
             self._limits[SearchStage.RETRIES] /= later_share
         self._spent_in = dict.fromkeys(SearchStage, 0.0)
         self._visits_in: Counter[SearchStage] = Counter()
+        self._charges: Counter[SearchStage] = Counter()
         self._pause_at = inf
         self._last_stage: float = max(SearchStage)
 
@@ -208,6 +209,10 @@ class TimelineSearch:
         """Take steps from a stage, for a caller that spends them itself."""
         self._limits[stage] -= steps
 
+    def add_charge(self, stage: SearchStage, steps: int) -> None:
+        """Charge each timeline of a stage for this many further steps."""
+        self._charges[stage] += steps
+
     @contextmanager
     def postponing_singles(self, after: float) -> Iterator[None]:
         """Within the block, go on to the next stages ``after`` this many steps of singles."""
@@ -272,6 +277,7 @@ class TimelineSearch:
         if cached_steps is None:
             cached_steps = min(result.prefix_steps, task.cached_steps)
         cost = result.steps - cached_steps + REPLAYED_STEP_COST * (1 + result.actions)
+        cost += self._charges[task.stage]
         self.spent += cost
         self._limits[task.stage] -= cost
         self._spent_in[task.stage] += cost

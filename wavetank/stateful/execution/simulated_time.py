@@ -108,6 +108,8 @@ class SimulatedTime:
         """
         if self.raft_schedule is not None:
             self.raft_schedule.note_time_read()
+        elif (watcher := self._execution.setup.watcher) is not None:
+            watcher.note_time()
         return self._unwatched_now
 
     @property
