@@ -372,9 +372,9 @@ def _repeat_on_whole(
                 return with_fewest_assumptions(
                     client, TimelineOutcome(moved.to_json(model), failure)
                 )
-    if sliced.is_for_etcd or sliced.is_for_controllers:
+    if sliced.is_for_etcd:
         return None
-    # Another node or pod may have the part that these have in the slice.
+    # Another node, pod or generated name may have the part that these have in the slice.
     kinds = frozenset(type(each) for _, each in timeline.disturbances)
     kinds |= frozenset(map(type, timeline.injected()))
     with client.setups.reduced(evolve(sliced, scope=Scope.WHOLE, only=kinds)):

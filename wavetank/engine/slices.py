@@ -179,7 +179,8 @@ class ReducedSetups(Generic[S]):
     def _build_whole(self, reduction: Reduction) -> S:
         if reduction.scope is Scope.PROBE:
             return evolve(self.whole, watcher=ReadWatcher(self.graph, reduction.reads))
-        order, only = self.plan(reduction).target_order(), reduction.only
+        only = reduction.only
+        order = list if reduction.is_for_controllers else self.plan(reduction).target_order()
 
         def select(actions: list[Action]) -> list[Action]:
             return order([each for each in actions if only is None or type(each) in only])

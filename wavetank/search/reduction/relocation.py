@@ -26,13 +26,14 @@ class Landmark:
     - ``moment``: whether the faults have been healed, and the seconds since that or the last
       disturbance.
     - ``wait``: the seconds that the next step passes, or 0 if it is work.
-    - ``last``, ``repeats``: the step before it, and how often that was taken at this moment.
+    - ``last``: the step before it, and how often that was taken at this moment.
+    - ``next``: the same for the step after it.
     """
 
     moment: tuple[bool, int]
     wait: int
-    last: Action | None
-    repeats: int
+    last: tuple[Action | None, int]
+    next: tuple[Action | None, int]
 
 
 def landmark_of(subject: TimelineTarget, before: Timeline, point: SchedulePoint) -> Landmark | None:
@@ -48,10 +49,10 @@ def point_at(
     end = is_healed, seconds + (wanted.wait if point.is_early else 1)
     steps = 0
     for steps, here in enumerate(_walk(subject, before)):  # noqa: B007
-        is_same_work = not wanted.wait and (here.last, here.repeats) == (
-            wanted.last,
-            wanted.repeats,
-        )
+        if point.small_steps is None:
+            is_same_work = not wanted.wait and here.last == wanted.last
+        else:  # it is inside the next step, and other processes may have their turns before that
+            is_same_work = here.next == wanted.next
         is_too_far = here.wait and (here.moment[0], here.moment[1] + here.wait) >= end
         if (is_same_work and here.moment >= wanted.moment) or is_too_far:
             break
@@ -85,7 +86,8 @@ def _walk(subject: TimelineTarget, before: Timeline) -> Iterator[Landmark]:
     taken: Counter[Action | None] = Counter()
     for action in settle_and_recovery_steps(subject):
         wait = action.seconds if isinstance(action, PassTime) else 0
-        yield Landmark((is_healed, clock() - began), wait, last, taken[last])
+        moment = is_healed, clock() - began
+        yield Landmark(moment, wait, (last, taken[last]), (action, taken[action]))
         subject.take(action)
         if was_down and not is_healed and not subject.schedule.outages.held:
             began, is_healed = clock(), True
@@ -94,4 +96,4 @@ def _walk(subject: TimelineTarget, before: Timeline) -> Iterator[Landmark]:
             taken.clear()
         last = None if wait else action
         taken[last] += not wait
-    yield Landmark((is_healed, clock() - began), 1, last, taken[last])
+    yield Landmark((is_healed, clock() - began), 1, (last, taken[last]), (None, 0))
