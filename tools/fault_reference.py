@@ -92,7 +92,8 @@ FAULT_NOTES = """\
   [pass its readiness probe](../kubernetes-model.md#readiness) again.
 - A machine with hosts also allows one each of `crash_host`, `cut_host` and `pause_host` by default.
 - Kubernetes does not tolerate `flip_bit` and `restore_etcd`, so built-in invariants can fail after
-  them.
+  them. A flip in a ReplicaSet's selector makes it create pods without end, so such a cluster never
+  recovers. From the eleventh stray pod on, the simulation creates them only slowly.
 
 ## User operations
 

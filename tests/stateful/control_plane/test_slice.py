@@ -73,7 +73,8 @@ def on_slice(test):
     [
         lambda machine: machine.kubectl,
         lambda machine: machine.workers,
-        lambda machine: machine.api_client(),
+        lambda machine: machine.api_client().list(cached=True),
+        lambda machine: machine.api_client("cp1").watched(),
         lambda machine: machine.state.get("Node", "n2"),
         lambda machine: machine.state.etcd,
         lambda machine: machine.state.host("cp1"),
@@ -142,6 +143,24 @@ def test_a_handler_for_every_exception_does_not_keep_a_run_on_the_slice():
         def write(self):
             self.run_for(1)
             with suppress(BaseException):
-                self.api_client().create("marker")
+                self.api_client().list(cached=True)
 
-    assert "on the whole cluster, because the test calls api_client" in run_test(Catches)
+    assert "whole cluster, because the test reads an API server's cache" in run_test(Catches)
+
+
+def test_requests_of_a_procedure_without_claims_stay_on_the_slice(tmp_path):
+    class Writes(RunbookMachine):
+        control_plane = OneHost.control_plane
+        max_disturbances = 1
+        timeline_jobs = 1
+
+        @procedure
+        def write(self):
+            assert self.api_client().create("marker").code in (201, 409)
+
+    assert "on a slice with etcd" in run_test(Writes)
+    (tmp_path / "app.yaml").write_text(
+        "{apiVersion: v1, kind: ConfigMap, metadata: {name: marker}}"
+    )
+    with_manifests = type("WithManifests", (Writes,), {"manifests": str(tmp_path / "app.yaml")})
+    assert "whole cluster, because the test calls api_client" in run_test(with_manifests)

@@ -10,6 +10,7 @@ results:
   probable if the model cannot confirm the cycle.
 - *not_reached*: the invariant's bound on rounds came first. That violates the stated bound, and
   leaves later behaviour undecided. The wait for a retry does not count (``pending_retries.py``).
+  A cluster that creates pods without end gets only a few rounds (``runaways.py``).
 
 While a ghost variable that an invariant reads keeps changing, a repeated shape decides nothing
 before the bound.
@@ -32,6 +33,7 @@ from attrs import define
 
 from wavetank.core.runs.guards import GuardCache
 from wavetank.core.runs.pending_retries import RetryAllowance, steps_until, useful_retries
+from wavetank.core.runs.runaways import RUNAWAY_ROUNDS, is_runaway
 from wavetank.core.runs.step_failures import (
     STEP_ERRORS,
     InvariantRaised,
@@ -117,6 +119,8 @@ def run_recovery_phase(
         retries = useful_retries(state) if missing else []
         allowance.note_round(retries)
         overdue = tuple(f for f in missing if bounds[f.invariant.name] + allowance.rounds <= rounds)
+        if rounds >= RUNAWAY_ROUNDS and missing and is_runaway(state):
+            overdue = missing
         earlier = cycle_detector.visit(rounds, state, readings)
         if earlier and not waived.isdisjoint(streaks):
             has_cycled = True  # the next round ends the wait for them, and judges the others

@@ -10,7 +10,8 @@ The whole cluster is searched instead in these cases:
 - Options: ``reduce = False``, ``config``, ``margins``, a quota, varied durations or placements of
   pods, a cold start, or all the built-in invariants.
 - The manifests have an admission webhook, or a disturbance is not in ``SLICE_DISTURBANCES``.
-- The code uses ``kubectl``, ``workers``, ``api_client``, ``converge``, a compaction or a restore.
+- The code uses ``kubectl``, ``workers``, ``converge``, a compaction or a restore.
+- It reads a cache through ``api_client``, or uses that with manifests that can change its answers.
 - It reads a revision, a database's size, or more of the state than its clock, leaders and hosts.
 - An outage on the slice ends less than two election timeouts before the claim's limit, or a failure
   does not repeat on the whole cluster.
@@ -25,6 +26,7 @@ from wavetank.core.variants.restrictions import with_cluster_config
 from wavetank.model.cluster.hosts import topology_of
 from wavetank.model.interface import Row
 from wavetank.model.scheduler.scheduler import SCHEDULER_PROCESS_NAMES
+from wavetank.search.reduction.dependencies import WORKLOAD_KINDS
 from wavetank.search.reduction.reads import ClaimReads, ReadWatcher, WatchedState
 
 SLICE_DISTURBANCES = frozenset(
@@ -39,6 +41,8 @@ SLICE_DISTURBANCES = frozenset(
 
 They are listed by name, so that a new one gets the whole cluster.
 """
+
+_KINDS_UNSEEN_BY_CLIENT = frozenset((*WORKLOAD_KINDS, "Service", "Ingress", "PodDisruptionBudget"))
 
 _SLICE_QUERIES = frozenset(("clock", "leader", "leaders"))
 
@@ -76,6 +80,12 @@ class EtcdWatcher(ReadWatcher):
 
     def note_etcd_clients(self, reason: str) -> None:
         self.note_everything(reason)
+
+    def note_api_client(self) -> None:
+        """The slice lacks the manifests, so none of them may take part in such a request."""
+        objects = self._graph.plane.config.objects
+        if any(each.kind not in _KINDS_UNSEEN_BY_CLIENT for each in objects):
+            super().note_api_client()
 
     def note_lost_node(self, name: str, run: object) -> None:
         """Allow the loss of a host's zone. Any other fault of a node has already ended the run."""

@@ -141,6 +141,10 @@ class ReadWatcher:
     def note_etcd_clients(self, reason: str) -> None:
         """Record a dependence on controllers or kubelets. A slice of workloads has them."""
 
+    def note_api_client(self) -> None:
+        """Record that the user's code sends requests about any ConfigMaps."""
+        self.note_everything("calls api_client")
+
     def note_time(self) -> None:
         """Record that the user's code reads the time. It passes alike on a slice with nodes."""
 

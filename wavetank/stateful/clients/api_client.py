@@ -163,7 +163,8 @@ class ApiClient:
             raise BadInput(
                 "api_client: needs a control plane; set control_plane=ControlPlaneConfig()"
             )
-        self._execution.needs_whole_cluster("calls api_client")
+        if (watcher := self._execution.setup.watcher) is not None:
+            watcher.note_api_client()
         by_host = {self._plane.host_of(name): name for name in self._plane.servers}
         by_host.pop("", None)
         if server is not None:
@@ -193,6 +194,8 @@ class ApiClient:
 
     def list(self, *, cached: bool = False, wait: bool = True) -> ApiCall:
         """List the ConfigMaps. With ``cached`` (``resourceVersion=0``), etcd is not asked."""
+        if cached:
+            self._execution.needs_whole_cluster("reads an API server's cache")
         return self._send("cached list" if cached else "list", "", 0, wait)
 
     @sends_no_request
@@ -202,6 +205,7 @@ class ApiClient:
         The informer starts with the first request to its API server.
         """
         client = api_client_name(self._named_server("watched"))
+        self._execution.needs_whole_cluster("reads an informer's cache")
         cut_off = present_cut_off(self._execution)
         plane = self._plane if cut_off is None else control_plane_of(cut_off.state)
         informers = plane.informers.get(ConfigMap.kind)

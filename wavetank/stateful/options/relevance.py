@@ -27,7 +27,8 @@ class Relevance:
     def has_pods(self) -> bool:
         """Whether the durations of containers or the nodes of pods can change the verdict."""
         own = self._definitions
-        if not 0 < len(own.control_plane_claims) == len(own.invariants):
+        is_operated = own.control_plane_claims or own.has_procedure
+        if not is_operated or len(own.control_plane_claims) < len(own.invariants):
             return True
         cluster = self._cluster
         objects = (*cluster.objects, *cluster.edits, *(cluster.running or ()))
