@@ -1,0 +1,1 @@
+"""The CPU time of each feature, on generated inputs."""
