@@ -114,6 +114,7 @@ def time_out(
     """
     __tracebackhide__ = True
     assert execution.rule_run is not None
+    execution.rule_run.note_loss(is_reply=reply is not None)
     if seconds and request.is_awaited:
         with nullcontext() if reply is None else execution.checks.as_one_step():
             execution.time.run_for(seconds)
