@@ -252,6 +252,12 @@ def shop_manifests(size):
     return manifests(shop(size))
 
 
+def shop_with_nodes(size):
+    status = {"allocatable": {"cpu": "4", "memory": "16Gi", "pods": "110"}}
+    nodes = [document("v1", "Node", f"n{number}", status=status) for number in range(3 * size)]
+    return manifests([*nodes, *shop(10 * size)])
+
+
 class Feature(NamedTuple):
     """The ``files`` of a size, the module and arguments to run on them, and the expected end."""
 
@@ -282,6 +288,6 @@ FEATURES = {
     "api-client": Feature(api_client),
     "bit-flip": Feature(bit_flip, exit_code=1),
     "check": Feature(shop_manifests, command="wavetank check k8s/ --jobs 1 --no-patch"),
-    "feasible": Feature(shop_manifests, command="wavetank feasible k8s/ --lose zone"),
+    "feasible": Feature(shop_with_nodes, command="wavetank feasible k8s/ --lose 1"),
     "serve": Feature(shop_manifests, command="wavetank serve k8s/ -- true"),
 }
