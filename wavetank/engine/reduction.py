@@ -37,6 +37,7 @@ from wavetank.engine.thresholds import with_fewest_assumptions
 from wavetank.engine.timelines import new_timeline_search, play_search
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.plurals import format_count
+from wavetank.model.program import ProgramError
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
 from wavetank.search.reduction.controller_slice import leaves_out_objects
 from wavetank.search.reduction.dependencies import WORKLOAD_KINDS, Unit
@@ -143,8 +144,8 @@ def _search_controller_slice(
     except OutsideSlice as outside:
         coverage.reduction = (_ran_on_whole(f"the test {outside.reads.everything}"),)
         return None
-    except NotConverged:
-        coverage.reduction = (_ran_on_whole("it does not start without its nodes"),)
+    except (NotConverged, ProgramError):  # in the warm-up, which no invariant watches
+        coverage.reduction = (_ran_on_whole("it does not start without nodes and workloads"),)
         return None
     has_workloads = leaves_out_objects(client.setups.under().start.config)
     share = WORKLOADS_SHARE if has_workloads else WHOLE_CLUSTER_SHARE
