@@ -5,9 +5,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Coroutine, Sequence
 from functools import partial
-from inspect import iscoroutinefunction, isgeneratorfunction, signature
+from inspect import isasyncgenfunction, isgeneratorfunction, signature
 from types import FrameType
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
@@ -15,6 +15,7 @@ from wavetank.core.errors import BadInput
 from wavetank.core.traces.objects_read import FAILED_WAIT, report_failed_call
 from wavetank.stateful.execution.concurrency.scheduler import BackgroundTask, ClientOptions
 from wavetank.stateful.execution.execution import Execution
+from wavetank.stateful.execution.ignored_results import reject_ignored_last_wait
 from wavetank.stateful.execution.recovery import converge
 from wavetank.stateful.pass_warnings import (
     holds,
@@ -104,6 +105,7 @@ def wait_for_convergence(execution: Execution[Any], max_rounds: int) -> bool:
     is_converged = converge(execution, max_rounds)
     if not is_converged:
         report_failed_call(FAILED_WAIT, execution.run.state, "converge")
+        reject_ignored_last_wait(execution)
     note_call(execution.gaps, "" if is_converged else "converge timed out; assert its result")
     execution.note_read()
     return is_converged
@@ -111,9 +113,10 @@ def wait_for_convergence(execution: Execution[Any], max_rounds: int) -> bool:
 
 def run_concurrently(
     machine: ModelMachine[Any],
-    functions: Sequence[Callable[[], T]],
+    functions: Sequence[Callable[[], T | Coroutine[Any, Any, T]]],
     pause: float | None,
     cut_off: float,
+    stop_after: float | None,
 ) -> list[T]:
     """Run functions as the clients of the present procedure, and return their results."""
     __tracebackhide__ = True
@@ -126,9 +129,13 @@ def run_concurrently(
         _require_plain_function("concurrently", each)
     limit = None if pause is None else rounded_up(validate_seconds("concurrently: pause", pause))
     longest_cut_off = rounded_up(validate_seconds("concurrently: cut_off", cut_off))
+    if stop_after == 0:
+        raise BadInput("concurrently: with stop_after=0, no client would run")
+    if stop_after is not None:
+        stop_after = rounded_up(validate_seconds("concurrently: stop_after", stop_after))
     if is_plain_test(machine):
         warn_if_test_passes(machine, "a plain test tries only one schedule of concurrently")
-    options = ClientOptions(limit, is_result_used(users_frame()), longest_cut_off)
+    options = ClientOptions(limit, is_result_used(users_frame()), longest_cut_off, stop_after)
     return cast("list[T]", rule_run.run_clients(functions, options))
 
 
@@ -137,7 +144,7 @@ def start_in_background(
 ) -> BackgroundTask:
     """Start a task of the client whose turn it is."""
     clients = execution.running_clients
-    if clients is None:
+    if clients is None or not clients.present.client:
         raise BadInput("in_background: call it in a function that concurrently runs")
     _require_plain_function("in_background", function)
     return clients.start(function)
@@ -146,7 +153,7 @@ def start_in_background(
 def _wait_for(execution: Execution[Any], is_met: Callable[[], bool], deadline: float) -> bool:
     """Wait for a user's condition, and call it here, so that a report sees its queries."""
     __tracebackhide__ = True
-    if execution.running_clients is not None:
+    if execution.waiting_clients is not None:
         return execution.time.run_until(is_met, deadline, is_users=True)
     step = execution.time.stepper(deadline, is_users=True)
     while not is_met():
@@ -159,6 +166,7 @@ def _note_failed_wait(execution: Execution[Any], within: float) -> None:
     execution.calls.note_failed_wait("run_until")
     report_failed_call(FAILED_WAIT, execution.run.state, "run_until", within)
     note_call(execution.gaps, "run_until timed out; assert its result")
+    reject_ignored_last_wait(execution)
 
 
 def validate_seconds(method: str, seconds: float) -> float:
@@ -169,9 +177,9 @@ def validate_seconds(method: str, seconds: float) -> float:
 
 
 def _require_plain_function(method: str, function: object) -> None:
-    if not callable(function) or iscoroutinefunction(function) or isgeneratorfunction(function):
+    if not callable(function) or isasyncgenfunction(function) or isgeneratorfunction(function):
         raise BadInput(
-            f"{method}: expected a function without yield or async, such as self.work or "
+            f"{method}: expected a function without yield, such as self.work or "
             f"partial(self.work, 1), found {function!r:.60}"
         )
     try:

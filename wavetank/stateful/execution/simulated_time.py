@@ -34,6 +34,7 @@ class SimulatedTime:
 
     A Kubernetes machine has a ``schedule``, and one of ``raft`` or ``etcd`` a ``raft_schedule``.
     The ``observers`` are called after each step, with the state before it and its action.
+    ``requests`` counts those of libraries, each of which moves the date a little.
     """
 
     def __init__(self, execution: Execution[Any]) -> None:
@@ -41,7 +42,12 @@ class SimulatedTime:
         self._schedule = self._new_schedule()
         self.raft_schedule = self._new_raft_schedule()
         self.observers: list[Callable[[Any, Action], None]] = []
+        self.requests = 0
         self._last_deadline: float = 0
+
+    def note_request(self) -> None:
+        """Record that a library sends a request."""
+        self.requests += 1
 
     def _new_schedule(self) -> FairSchedule | None:
         execution = self._execution
@@ -193,7 +199,7 @@ class SimulatedTime:
     def run_for(self, seconds: float) -> None:
         """Wait for that many seconds."""
         __tracebackhide__ = True
-        if seconds and (clients := self._execution.running_clients) is not None:
+        if seconds and (clients := self._execution.waiting_clients) is not None:
             clients.wait(None, self.after(seconds), is_users=False)
         else:
             self.step_until(lambda: False, self.after(seconds))
@@ -214,7 +220,7 @@ class SimulatedTime:
         A client lets the others run meanwhile. A condition that ``is_users`` sees every state.
         """
         __tracebackhide__ = True
-        clients = self._execution.running_clients
+        clients = self._execution.waiting_clients
         if clients is None or deadline <= self.now or self._execution.checks.is_checking:
             return self.step_until(condition, deadline, is_users=is_users)
         return self.step_until(condition, self.now, is_users=is_users) or clients.wait(

@@ -1,0 +1,5 @@
+"""The servers behind ``api_url``, ``kubeconfig`` and ``etcd_url``, for unmodified client libraries.
+
+``servers.py`` gives each simulated connection to ``kube_server.py`` or ``etcd_gateway.py``, and
+``grpc_channels.py`` stands in for gRPC. ``calls.py`` makes each request a call of the procedure.
+"""
