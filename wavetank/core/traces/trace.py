@@ -24,6 +24,7 @@ It has the values of a rule's arguments, but not their choices or their origin i
 It does not state the feature gate that a StatefulSet's ``maxUnavailable`` turned on, nor the
 flags that were off by default.
 It lacks the turns and cut-offs of clients, late writes, broken watches and lagging followers.
+It lacks the action ``pass_seconds``.
 Its lost requests and replies have no length, so only those of etcd's clients take time.
 Its rule calls lack ``clients`` and ``lost``.
 Format 14 also lacks the actions ``kubectl_create`` and ``pass_part_of_second``, and the switches
