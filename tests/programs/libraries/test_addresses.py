@@ -12,7 +12,7 @@ from hypothesis.stateful import rule
 from tests.programs.libraries.machines import CONFIG_MAPS, Etcd, Kube, request
 from tests.stateful.apps import run_test
 from tests.stateful.concurrency import machines
-from tests.stateful.concurrency.machines import failure_of, summary_of
+from tests.stateful.concurrency.machines import failure_of, replays, summary_of
 from wavetank.core.errors import BadInput
 from wavetank.stateful import procedure
 from wavetank.stateful.pass_warnings import NothingTested, WeakPassWarning
@@ -50,6 +50,36 @@ def test_a_read_in_a_helper_selects_the_model_too():
 
     trace = failure_of(list_config_maps, machines.Kube)
     assert trace.model == "served" and "200 == 404" in "".join(trace.evidence)
+
+
+def _expect_missing(url):
+    assert request(url, "POST", "/v3/kv/put", {"key": "YQ=="})[0] == 404
+
+
+def test_a_read_in_a_helper_of_concurrent_clients_starts_the_search_again():
+    def go(machine):
+        machine.concurrently(lambda: _expect_missing(machine.etcd_url))
+
+    trace = failure_of(go, machines.Etcd)
+    assert "200 == 404" in "".join(trace.evidence)
+    assert replays(trace, go, machines.Etcd)
+
+
+def test_a_helper_of_the_constructor_can_read_an_address():
+    def connect(machine):
+        return machine.etcd_url
+
+    class Connected(machines.Etcd):
+        def __init__(self):
+            super().__init__()
+            self.url = connect(self)
+
+    def go(machine):
+        _expect_missing(machine.url)
+
+    trace = failure_of(go, Connected)
+    assert "200 == 404" in "".join(trace.evidence)
+    assert replays(trace, go, Connected)
 
 
 class Mixin:

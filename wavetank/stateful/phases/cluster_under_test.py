@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any
+from typing import Any, TypeVar
 
 from attrs import evolve
 
@@ -18,6 +18,8 @@ from wavetank.stateful.options.machine_setup import MachineSetup
 from wavetank.stateful.options.other_configs import for_own_clients
 from wavetank.stateful.options.setup import start_run
 from wavetank.stateful.uses import Use, Uses
+
+T = TypeVar("T")
 
 
 class ClusterUnderTest:
@@ -67,6 +69,15 @@ class ClusterUnderTest:
             return False
         self.allow(self.uses.allowed | self.uses.seen)
         return True
+
+    def call_widening(self, work: Callable[[], T]) -> T:
+        """Call ``work``, and again if it was refused something that a wider set-up has."""
+        while True:
+            try:
+                return work()
+            except BadInput:
+                if not (self.uses.has_wrong_start and self.widen()):
+                    raise
 
     def setup(self) -> MachineSetup:
         """Return the set-up with the shortest durations and the default placement."""

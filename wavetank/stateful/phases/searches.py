@@ -96,7 +96,7 @@ def _construct_first_instance(test: MachineTest) -> None:
         return
     try:
         with suppress(UnsatisfiedAssumption):
-            test.new_template()
+            test.cluster.call_widening(test.new_template)
     except BaseException as error:
         # With generated clusters, this instance has a cluster that no run has.
         if not is_test_failure(error) or test.setup().generates is None:
@@ -133,7 +133,12 @@ def _new_failure(
 ) -> SearchFailure | None:
     """Run the searches until one fails. Start again if a run has used more of the cluster."""
     for search in searches:
-        failure = _run(test, wanted, search, partial(search.find, test, wanted))
+        try:
+            failure = _run(test, wanted, search, partial(search.find, test, wanted))
+        except BadInput:
+            if test.uses.has_wrong_start:  # as when a helper has read an address
+                break
+            raise
         if failure is None:
             continue
         if test.uses.has_wrong_start:
