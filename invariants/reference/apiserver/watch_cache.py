@@ -49,9 +49,11 @@ def watch_cache_matches_etcd_history(
         if cache is None or cache is (old := before.servers[name].cache):
             continue
         if (
-            # Compare the whole cache if it was refilled, or the events in between are compacted.
+            # Compare the whole cache if it was refilled, has gone back, or the events in between
+            # are compacted.
             old is None
             or old.since != cache.since
+            or old.revision > cache.revision
             or old.revision < after.store.compact_revision - 1
         ):
             mismatches = _find_snapshot_mismatches(after.store, cache)
@@ -113,7 +115,7 @@ def _find_increment_mismatches(
         earlier = old_cache.objects.get(kind, NO_CACHED_OBJECTS)
         if objects is not earlier:
             for name, old, new in objects.changes_from(earlier):
-                # A relist at the same revision makes equal entries anew.
+                # A relist at the same revision creates equal entries.
                 if (kind, name) not in expected and old != new:
                     yield store_key(kind, name), 0 if old is None else old.resource_version
 
