@@ -1,10 +1,13 @@
 """Failing machines with concurrent clients, whose traces ``freeze_release.py`` keeps.
 
-Together, the traces have a switch, a pause, a wait of a part of a second, and ``kubectl.create``.
+Together, the traces have a switch, a pause, a cut-off, a late write, a stale read, a wait of a part
+of a second, a jump over a long lease, ``kubectl.create``, and the requests of a library.
 """
 
+import json
 import time
 from functools import partial
+from urllib.request import Request, urlopen
 
 from wavetank.etcd import Compare, Put
 from wavetank.stateful import EtcdMachine, RunbookMachine, procedure
@@ -54,5 +57,70 @@ class Election(RunbookMachine):
         assert won.count(True) == 1
 
 
+class OnEtcd(EtcdMachine):
+    start_converged = True
+    faults = {}
+    built_in_rules = False
+
+
+class LateWrite(OnEtcd):
+    @procedure(lost_replies=True)
+    def overwrite(self):
+        etcd = self.etcd_client()
+        etcd.put("mode", "old")
+        if etcd.put("mode", "new") and (reply := etcd.get("mode")):
+            assert reply.kvs[0].value == "new"
+
+
+class StaleRead(OnEtcd):
+    @procedure
+    def read_own_write(self):
+        etcd = self.etcd_client()
+        etcd.put("mode", "new")
+        assert etcd.get("mode", serializable=True).kvs
+
+
+class CutOff(OnEtcd):
+    @procedure
+    def announce(self):
+        etcd = self.etcd_client()
+        writes = [partial(etcd.put, name, "up") for name in "ab"]
+        assert all(self.concurrently(*writes, cut_off=30, pause=0))
+
+
+class LongLease(OnEtcd):
+    @procedure
+    def outlast_lease(self):
+        etcd = self.etcd_client()
+        etcd.put("session", "open", lease=etcd.lease_grant(ttl=3600).id)
+        time.sleep(4000)
+        assert etcd.get("session").kvs
+
+
+class LibraryCounter(RunbookMachine):
+    built_in_rules = False
+
+    def send(self, method, path, body=None):
+        url = f"{self.api_url}/api/v1/namespaces/default/configmaps{path}"
+        data = body and json.dumps(body).encode()
+        with urlopen(Request(url, data, {"Content-Type": "application/json"}, method=method)) as r:
+            return json.load(r)
+
+    def add_one(self):
+        hits = int(self.send("GET", "/hits")["data"]["n"])
+        self.send("PUT", "/hits", {"metadata": {"name": "hits"}, "data": {"n": str(hits + 1)}})
+
+    @procedure
+    def two_hits(self):
+        self.send("POST", "", {"metadata": {"name": "hits"}, "data": {"n": "0"}})
+        self.concurrently(self.add_one, self.add_one)
+        assert self.send("GET", "/hits")["data"]["n"] == "2"
+
+
+TestLateWrite = LateWrite.TestCase
+TestStaleRead = StaleRead.TestCase
+TestCutOff = CutOff.TestCase
+TestLongLease = LongLease.TestCase
+TestLibraryCounter = LibraryCounter.TestCase
 TestUnfencedLock = UnfencedLock.TestCase
 TestElection = Election.TestCase
