@@ -33,6 +33,7 @@ from wavetank.report.explanation.pods import is_pod_serving
 from wavetank.report.explanation.retries import explain_back_offs
 from wavetank.report.explanation.scheduling import explain_pending
 from wavetank.report.explanation.services import workloads_behind
+from wavetank.report.explanation.stuck_jobs import waits_to_complete, waits_to_replace
 from wavetank.report.explanation.workloads import (
     PodTest,
     desired_pods,
@@ -176,12 +177,13 @@ def _missing_pod_wait(plane: ControlPlane, name: str) -> Wait:
     workload = object_named(plane, name)
     pods = (each for each in pods_of_workload(plane, name) if not is_terminal(each))
     old = next(filter(is_deleting, pods), None)
-    if old is not None and _replaces_only_after_deletion(workload):
+    if old is not None and (_replaces_only_after_deletion(workload) or waits_to_complete(workload)):
         node = old.spec.node_name
         if _lost_node_wait(plane, old):
             return _wait_of(plane, old, f"stays Terminating on node {node}, which is lost")
         sandbox = sandbox_of(plane, old)
-        text = "must terminate before it is replaced"
+        goal = "its Job is Complete" if waits_to_complete(workload) else "it is replaced"
+        text = f"must terminate before {goal}"
         if sandbox is not None and sandbox.state == "stopping":
             return _wait_of(plane, old, text)
         return _kubelet_wait(plane, old, text)
@@ -200,7 +202,7 @@ def _missing_pod_wait(plane: ControlPlane, name: str) -> Wait:
 def _replaces_only_after_deletion(workload: Any) -> bool:
     if workload.kind == "Deployment":
         return bool(workload.spec.strategy.type == "Recreate")
-    return workload.kind in ("StatefulSet", "DaemonSet")
+    return workload.kind in ("StatefulSet", "DaemonSet") or waits_to_replace(workload)
 
 
 def service_wait(

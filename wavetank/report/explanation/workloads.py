@@ -49,6 +49,7 @@ from wavetank.report.explanation.rejections import (
 from wavetank.report.explanation.retries import explain_back_offs, explain_mount_back_off
 from wavetank.report.explanation.revisions import explain_superseded_pods, with_new_revision
 from wavetank.report.explanation.scheduling import describe_overlap
+from wavetank.report.explanation.stuck_jobs import explain_stuck_job
 from wavetank.report.explanation.surges import explain_blocked_surge
 
 PodTest = Callable[[ControlPlane, Pod], bool]
@@ -326,6 +327,7 @@ def _explain_missing_pods(history: History, workload: Any, pods: Sequence[Pod]) 
         text, field = f"{name}: {overlap}", "spec.concurrencyPolicy"
         yield object_cause(CauseKind.OVERLAPPING_JOBS, plane, workload, text, field)
     yield from explain_failed_job(plane, workload)
+    yield from explain_stuck_job(plane, workload, pods)
     desired = desired_pods(workload)
     if workload.kind == "DaemonSet":
         yield from _explain_excluded_nodes(history, workload)
