@@ -19,7 +19,7 @@ from tests.stateful.concurrency.machines import (
 )
 from wavetank.core.errors import BadInput
 from wavetank.core.interception.thread_state import real_thread_id
-from wavetank.stateful.execution.concurrency import blocking
+from wavetank.stateful.execution.concurrency import blocking, scheduler
 
 pytestmark = pytest.mark.slow
 
@@ -153,6 +153,58 @@ def test_a_modules_pool_serves_each_client_each_run_and_the_code_after_the_test(
     with ThreadPoolExecutor(2) as pool:
         assert "complete: all" in summary_of(go)
         assert pool.submit(int, "1").result(timeout=10) == 1
+
+
+@pytest.fixture
+def real_pool():
+    """A pool whose only worker was started before the procedure."""
+    with ThreadPoolExecutor(1) as pool:
+        pool.submit(int).result()
+        yield pool
+
+
+def slowly(value):
+    time.sleep(0.02)
+    return value
+
+
+@everywhere
+def test_no_timeout_expires_while_a_real_thread_works_on_the_result(where, real_pool):
+    def go(self):
+        began = time.monotonic()
+        replies = queue.Queue()
+        real_pool.submit(lambda: replies.put(slowly("a")))
+        first = replies.get(timeout=10)
+        second = real_pool.submit(slowly, "b").result(timeout=10)
+        return first, second, time.monotonic() - began
+
+    assert once(where(go)) == ("a", "b", 0)
+
+
+@pytest.mark.usefixtures("real_pool")
+def test_a_line_waits_only_once_for_real_threads_that_never_wake_it(monkeypatch):
+    pauses = []
+    monkeypatch.setattr(scheduler, "real_sleep", pauses.append)
+
+    def go(self):
+        began = time.monotonic()
+        for _ in range(3):
+            threading.Event().wait(40)
+        return time.monotonic() - began
+
+    assert [once(go), once(go)] == [120, 120]
+    assert tuple(pauses) == scheduler.REAL_THREAD_PAUSES
+
+
+@pytest.mark.usefixtures("real_pool")
+def test_the_wait_for_real_threads_does_not_count_as_blocking(monkeypatch):
+    monkeypatch.setattr(blocking, "MAX_BLOCKED_SECONDS", blocking.TICK_SECONDS)
+
+    def go(self):
+        start(partial(time.sleep, 99), daemon=True)
+        return threading.Event().wait(40)
+
+    assert once(go) is False
 
 
 class Singleton:

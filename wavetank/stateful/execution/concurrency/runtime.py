@@ -10,7 +10,7 @@ from collections.abc import Callable
 from contextlib import ExitStack, suppress
 from functools import cached_property
 from math import inf
-from threading import Thread
+from threading import Thread, active_count
 from types import FrameType
 from typing import TYPE_CHECKING, Any, NoReturn, Self
 
@@ -60,6 +60,7 @@ class Runtime(ExitStack):
 
     - ``numbers``: counts the tasks and their calls by name, also across a kill.
     - ``stale_variables``: those of modules that have held a thread when it was ended.
+    - ``has_real_threads``: the process had other threads when the procedure began.
     """
 
     shortest_poll = 0.0
@@ -70,6 +71,7 @@ class Runtime(ExitStack):
         self.network = GuardedNetwork(self, execution.allowed_addresses)
         self.numbers: Counter[str] = Counter()
         self.stale_variables: list[str] = []
+        self.has_real_threads = active_count() > 1
         self._execution = execution
         self._rule_run = rule_run
         self._real_thread = real_thread_id()

@@ -60,7 +60,10 @@ MAX_POLLED_SECONDS = 600
 """For this long, a condition of the user's is evaluated each second, and not only after steps."""
 
 REAL_THREAD_PAUSES = (0.001, 0.01, 0.1, 0.4, 0.5)
-"""The real seconds for which real threads may still end what looks like a deadlock."""
+"""The real seconds in which a real thread may end a wait, before time passes or a run is stuck."""
+
+_lines_without_real_waker: set[SourceLine] = set()
+"""The user's lines at which a task has waited that long in vain. Each takes that time only once."""
 
 TIMEOUT_DELAY = 2**-10
 """A timeout that has expired in a pause fires this long after it, if the response has not come."""
@@ -339,6 +342,8 @@ class Scheduler:
 
     def _position_in_own_code(self) -> int | None:
         """The procedure may block in real time, unless that holds up its threads."""
+        if self.is_scheduling and self.running is None:
+            return None
         has_threads = any(each.kind is TaskKind.THREAD for each in self._queue)
         is_watched = self.running is not None or (has_threads and not _is_in_subprocess())
         is_own = is_watched and self.present.is_current and self._rule_run.is_in_own_code
@@ -370,6 +375,8 @@ class Scheduler:
     def _let_time_pass(self) -> None:
         """Take steps until a task can go on. End a run in which no client would ever finish."""
         __tracebackhide__ = True
+        if self._runtime.has_real_threads and self._is_woken_before_time_passes():
+            return
         time = self._execution.time
         stop = self._next_stop()
         clients = clients_among(self._queue)
@@ -394,13 +401,32 @@ class Scheduler:
             self._stalls.note_progress(self._execution.time.now)
         return is_open
 
+    def _is_woken_before_time_passes(self) -> bool:
+        """Keep a simulated timeout from expiring while a real thread works on the result."""
+        tasks = self._unpaused()
+        senders = [each.sender for each in tasks]
+        lines = {
+            each.suspended_line()
+            for each in tasks
+            if each.wait and each.wait.is_local and each.wait.condition
+            if each.kind is not TaskKind.CONNECTION and each not in senders
+        }
+        if lines <= _lines_without_real_waker:
+            return False
+        if self._is_woken_by_real_thread():
+            return True
+        _lines_without_real_waker.update(lines)
+        return False
+
     def _is_woken_by_real_thread(self) -> bool:
         """A thread that was started before the procedure may hold what a task waits for."""
         for seconds in REAL_THREAD_PAUSES:
+            is_alone = len(sys._current_frames()) == 1
             self._wake_blocked(self._procedure)
-            if self._ready() or len(sys._current_frames()) == 1:
-                break
+            if self._ready() or is_alone:
+                return bool(self._ready())
             real_sleep(seconds)
+        self._wake_blocked(self._procedure)
         return bool(self._ready())
 
     def _choose(self, ready: list[Task]) -> Task:

@@ -23,6 +23,7 @@ from wavetank.stateful.execution.concurrency.origins import Origin, origin_of, u
 from wavetank.stateful.execution.unwinding import Unwind
 from wavetank.stateful.hypothesis_api.contexts import present_hypothesis_test
 from wavetank.stateful.hypothesis_api.overhead import call_in_large_stack_chunk
+from wavetank.stateful.user_code.call_sites import SourceLine
 
 CALLS_USERS_FUNCTIONS = True
 """Gives a client such as ``partial(time.sleep, 5)`` the simulated clock."""
@@ -203,9 +204,13 @@ class Task:
         """Return its frames where it is suspended, or down to ``caller`` if it is running."""
         return self.frames(self._greenlet.gr_frame or caller)
 
+    def suspended_line(self) -> SourceLine:
+        """Return the user's line at which it is suspended."""
+        return self.origin_at(self._greenlet.gr_frame or sys._getframe()).lines[-1]
+
     def describe_line(self) -> str:
         """Return where it is suspended, such as ``test_lock.py:12``."""
-        return self.origin_at(self._greenlet.gr_frame or sys._getframe()).lines[-1].position()
+        return self.suspended_line().position()
 
     def resume(self) -> None:
         """Run it until it suspends itself or ends. Its exception is raised here."""
