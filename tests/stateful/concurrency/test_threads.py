@@ -1,10 +1,12 @@
 """Threads, queues and thread pools run under the scheduler, in simulated time."""
 
 import queue
+import select
 import signal
+import subprocess
 import threading
 import time
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
 from functools import partial
 
 import pytest
@@ -181,6 +183,25 @@ def test_no_timeout_expires_while_a_real_thread_works_on_the_result(where, real_
     assert once(where(go)) == ("a", "b", 0)
 
 
+@everywhere
+def test_no_timeout_expires_while_a_child_process_works_on_the_result(where):
+    def go(self):
+        with subprocess.Popen(["sh", "-c", "sleep 0.05; echo"], stdout=subprocess.PIPE) as child:
+            readable, _, _ = select.select([child.stdout], [], [], 10)
+            return len(readable)
+
+    assert once(where(go)) == 1
+
+
+@pytest.mark.filterwarnings("ignore:.*fork:DeprecationWarning")
+def test_a_pool_of_processes_answers_in_each_run():
+    def go(self):
+        with ProcessPoolExecutor(1) as pool:
+            return pool.submit(int, "1").result(timeout=20)
+
+    assert [once(go), once(go), once(go)] == [1, 1, 1]
+
+
 @pytest.mark.usefixtures("real_pool")
 def test_a_line_waits_only_once_for_real_threads_that_never_wake_it(monkeypatch):
     pauses = []
@@ -193,7 +214,7 @@ def test_a_line_waits_only_once_for_real_threads_that_never_wake_it(monkeypatch)
         return time.monotonic() - began
 
     assert [once(go), once(go)] == [120, 120]
-    assert tuple(pauses) == scheduler.REAL_THREAD_PAUSES
+    assert tuple(pauses) == scheduler.REAL_WORKER_PAUSES
 
 
 @pytest.mark.usefixtures("real_pool")

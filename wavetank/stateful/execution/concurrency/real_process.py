@@ -51,6 +51,12 @@ def patch_process(runtime: Runtime) -> None:
         if runtime.network.servers and runtime.controls(user) and not is_probe:
             runtime.refuse(problem)
 
+    def start_process(caller: FrameType) -> None:
+        __tracebackhide__ = True
+        refuse_with_servers(_STARTS_PROCESS, caller)
+        if not is_importing(caller):
+            runtime.note_process()
+
     def refuse_in_task(function: str, caller: FrameType) -> None:
         __tracebackhide__ = True
         if runtime.is_in_task and os.getpid() == process and runtime.controls(caller):
@@ -70,9 +76,9 @@ def patch_process(runtime: Runtime) -> None:
     runtime.patches.set(signal, signal=set_handler)
     before(os, "_exit", partial(refuse_in_task, "os._exit"))
     before(signal, "pthread_kill", partial(refuse_in_task, "signal.pthread_kill"))
-    before(subprocess.Popen, "__init__", partial(refuse_with_servers, _STARTS_PROCESS))
-    before(BaseProcess, "start", partial(refuse_with_servers, _STARTS_PROCESS))
-    before(os, "system", partial(refuse_with_servers, _STARTS_PROCESS))
+    before(subprocess.Popen, "__init__", start_process)
+    before(BaseProcess, "start", start_process)
+    before(os, "system", start_process)
     before(select, "epoll", partial(refuse_with_servers, _WAITS_REALLY))
     before(select, "kqueue", partial(refuse_with_servers, _WAITS_REALLY))
     before(ssl.SSLContext, "load_verify_locations", count_certificates)

@@ -60,7 +60,7 @@ class Runtime(ExitStack):
 
     - ``numbers``: counts the tasks and their calls by name, also across a kill.
     - ``stale_variables``: those of modules that have held a thread when it was ended.
-    - ``has_real_threads``: the process had other threads when the procedure began.
+    - ``has_real_workers``: a thread is older than the procedure, or it has started a process.
     """
 
     shortest_poll = 0.0
@@ -71,7 +71,7 @@ class Runtime(ExitStack):
         self.network = GuardedNetwork(self, execution.allowed_addresses)
         self.numbers: Counter[str] = Counter()
         self.stale_variables: list[str] = []
-        self.has_real_threads = active_count() > 1
+        self.has_real_workers = active_count() > 1
         self._execution = execution
         self._rule_run = rule_run
         self._real_thread = real_thread_id()
@@ -97,6 +97,10 @@ class Runtime(ExitStack):
     def note_work(self, cost: int) -> None:
         """Add to the estimate of what the libraries have computed."""
         self._rule_run.log.note_library_work(cost)
+
+    def note_process(self) -> None:
+        """Record that the procedure starts a process, which works in real time."""
+        self.has_real_workers = True
 
     # What is simulated.
 

@@ -59,8 +59,8 @@ if TYPE_CHECKING:
 MAX_POLLED_SECONDS = 600
 """For this long, a condition of the user's is evaluated each second, and not only after steps."""
 
-REAL_THREAD_PAUSES = (0.001, 0.01, 0.1, 0.4, 0.5)
-"""The real seconds in which a real thread may end a wait, before time passes or a run is stuck."""
+REAL_WORKER_PAUSES = (0.001, 0.01, 0.1, 0.4, 0.5)
+"""The real seconds in which a real thread or process may end a wait, before any time passes."""
 
 _lines_without_real_waker: set[SourceLine] = set()
 """The user's lines at which a task has waited that long in vain. Each takes that time only once."""
@@ -342,8 +342,6 @@ class Scheduler:
 
     def _position_in_own_code(self) -> int | None:
         """The procedure may block in real time, unless that holds up its threads."""
-        if self.is_scheduling and self.running is None:
-            return None
         has_threads = any(each.kind is TaskKind.THREAD for each in self._queue)
         is_watched = self.running is not None or (has_threads and not _is_in_subprocess())
         is_own = is_watched and self.present.is_current and self._rule_run.is_in_own_code
@@ -375,7 +373,7 @@ class Scheduler:
     def _let_time_pass(self) -> None:
         """Take steps until a task can go on. End a run in which no client would ever finish."""
         __tracebackhide__ = True
-        if self._runtime.has_real_threads and self._is_woken_before_time_passes():
+        if self._runtime.has_real_workers and self._is_woken_before_time_passes():
             return
         time = self._execution.time
         stop = self._next_stop()
@@ -387,7 +385,7 @@ class Scheduler:
             return
         limit = time.now + MAX_QUIET_SECONDS + self._longest_lease()
         has_woken = self._conditions() and time.step_until(self._has_one_woken, limit)
-        if not (has_woken or self._is_woken_by_real_thread()):
+        if not (has_woken or self._is_woken_by_real_worker()):
             raise deadlock_error(self._queue, self._runtime.stale_variables)
 
     def _longest_lease(self) -> int:
@@ -402,26 +400,28 @@ class Scheduler:
         return is_open
 
     def _is_woken_before_time_passes(self) -> bool:
-        """Keep a simulated timeout from expiring while a real thread works on the result."""
+        """Keep a simulated timeout from expiring while a real thread or process does the work."""
         tasks = self._unpaused()
+        waits = {each: each.wait for each in tasks if each.wait and each.wait.is_local}
+        if any(each.condition is None for each in waits.values()):
+            return False  # a task that spins may have yet to hand over the work
         senders = [each.sender for each in tasks]
         lines = {
             each.suspended_line()
-            for each in tasks
-            if each.wait and each.wait.is_local and each.wait.condition
+            for each in waits
             if each.kind is not TaskKind.CONNECTION and each not in senders
         }
         if lines <= _lines_without_real_waker:
             return False
-        if self._is_woken_by_real_thread():
+        if self._is_woken_by_real_worker():
             return True
         _lines_without_real_waker.update(lines)
         return False
 
-    def _is_woken_by_real_thread(self) -> bool:
-        """A thread that was started before the procedure may hold what a task waits for."""
-        for seconds in REAL_THREAD_PAUSES:
-            is_alone = len(sys._current_frames()) == 1
+    def _is_woken_by_real_worker(self) -> bool:
+        """A thread from before the procedure, or a process, may have what a task waits for."""
+        is_alone = not self._runtime.has_real_workers and len(sys._current_frames()) == 1
+        for seconds in REAL_WORKER_PAUSES:
             self._wake_blocked(self._procedure)
             if self._ready() or is_alone:
                 return bool(self._ready())
