@@ -376,7 +376,6 @@
       batch-v1-job: [23]
       certificates-v1-certificatesigningrequest: [3, 10]
       core-v1-endpoints: [8]
-      core-v1-namespace: [3]
       core-v1-persistentvolume: [2, 4, 5, 6, 10, 11, 16, 18, 21, 27, 30, 37]
       core-v1-persistentvolumeclaim: [2, 8]
       core-v1-pod: [16, 40, 44, 45, 54, 59, 63, 76, 107, 119, 122, 123]
