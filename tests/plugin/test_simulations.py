@@ -179,7 +179,7 @@ def test_it(tank_simulation):
 
 def test_a_violated_invariant_is_reported_with_the_tests_own_calls(tmp_path):
     (tmp_path / "test_plain.py").write_text(VIOLATES_AN_INVARIANT)
-    lines = run_pytest_in_fork(tmp_path, "-q").stdout.lines
+    lines = run_pytest_in_fork(tmp_path, "-q", "-rN").stdout.lines
     image, scale = (each for each in lines if "a user " in each)
     assert "image web:2 " in image and "to 9 replicas" in scale
     run_pytest_in_fork(tmp_path, "-q", "traces", "--tank-with", "test_plain.py").assert_outcomes(
