@@ -31,7 +31,7 @@ def document(api_version, kind, name, **fields):
 
 
 def shop(size, *, has_hook=True):
-    """Yield the README's Service ``web``, and ``size`` - 1 others."""
+    """Yield the tutorial's Service ``web``, and ``size`` - 1 others."""
     for number in range(size):
         name = f"app{number}" if number else "web"
         labels = {"app": name}

@@ -110,16 +110,11 @@ def checked(tmp_path, monkeypatch):
 
 
 def test_the_manual_has_applications():
-    assert {"README", "getting-started", "shared_node"} <= APPLICATIONS.keys()
-
-
-def test_the_readme_needs_no_search_because_it_has_the_application_of_the_tutorial():
-    with_other_port = APPLICATIONS["README"].replace("port: 8080", "port: 80, targetPort: 8080", 1)
-    assert with_other_port == APPLICATIONS["getting-started"]
+    assert {"pytest", "getting-started", "shared_node"} <= APPLICATIONS.keys()
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", sorted(APPLICATIONS.keys() - {"README"}))
+@pytest.mark.parametrize("name", sorted(APPLICATIONS))
 def test_check_and_machines_agree(name, checked, monkeypatch):
     compared = set(Question) - {Question.COLD_START}
     ask_only(monkeypatch, *compared)

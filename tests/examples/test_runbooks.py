@@ -1,4 +1,4 @@
-"""Each runbook of the guide fails as shown, and passes when fixed. Most work undisturbed."""
+"""Each runbook of the gallery fails as shown, and passes when fixed. Most work undisturbed."""
 
 import re
 import shutil
@@ -7,14 +7,12 @@ from importlib import import_module
 
 import pytest
 
-from tests.docs.output import assert_documented
 from tests.docs.test_code_blocks import run_preloaded
 from tests.examples.respelling import assert_same_cause_when_respelled
 from tests.support.paths import ROOT
 
 FOLDER = ROOT / "examples" / "runbooks"
 RUNBOOKS = sorted(FOLDER.glob("*.py"))
-FIRST_TEST = FOLDER / "replace_member.py"
 
 pytestmark = pytest.mark.slow
 
@@ -34,8 +32,6 @@ def test_runbook_fails_until_it_is_fixed(source, tmp_path):
     assert code == 0, output
     assert re.search(r"(?m)^  complete: .*all \d+ [\w ,]+ at \d+ injection points ", output), output
     assert "Warning" not in output
-    if source == FIRST_TEST:
-        assert_documented(output)
 
 
 @pytest.fixture

@@ -17,8 +17,8 @@ from wavetank.report.terminal import evidence_with_claim
 
 pytestmark = pytest.mark.slow
 
-README = list(blocks(ROOT / "README.md"))
-FILES = {each.file_name: each.text for each in README}
+BLOCKS = [*blocks(ROOT / "docs/getting-started.md"), *blocks(ROOT / "docs/runbooks.md")]
+FILES = {each.file_name: each.text for each in BLOCKS}
 GLOSSARY = re.compile(r"\b(corner|place|slice|timeline|disturbance|unlucky)s?\b")
 
 LOOP = """
@@ -123,13 +123,13 @@ def run(tmp_path, monkeypatch):
     return run
 
 
-def test_the_first_failure_of_the_readme_fits_one_screen(run, tmp_path):
+def test_the_first_failure_of_a_runbook_fits_one_screen(run, tmp_path):
     output = run(FILES["test_runbook.py"], "-q")
     assert len(output.splitlines()) <= 35
     assert output.count("Cause:") == output.count("wavetank replay traces/") == 1
     assert "Failed check:\n    test_runbook.py:10: writes_resume = writes_succeed(" in output
     assert str(tmp_path) not in output and not GLOSSARY.search(output)
-    consoles = (each for each in README if each.language == "console")
+    consoles = (each for each in BLOCKS if each.language == "console")
     transcripts = (pair for each in consoles for pair in commands(each))
     shown = next(text for command, text in transcripts if command == "pytest -q test_runbook.py")
     assert matches_transcript(shown, output)
