@@ -58,7 +58,7 @@ class Behaviour:
     - ``binds``: ports that it needs for itself. It exits if another container of its pod has one.
     - ``accepts_after_sigterm``: False if it closes its ports at SIGTERM, and only finishes the
       requests that are open. With True it accepts new ones until it exits. With None it does too,
-      but a pass that depends on this gives a warning.
+      but a test's claims must then hold for both kinds of server.
     - ``closes_after``: when it closes its ports and keeps running; None if never.
     - ``sigterm_exit_code``: its exit code if SIGTERM stops it. With None, that is 143 for the
       container of a Job, whose work is not done, and 0 for a server.
