@@ -147,8 +147,16 @@ def test_the_dynamic_client_discovers_a_custom_resource(tmp_path):
     calls = "\n".join(
         line for each in failure_of(create, Kube).explanation for line in map(str, each.lines)
     )
-    assert "api.get(/version) -> 200" in calls
     assert "api.list(widgets) -> 200, resourceVersion" in calls and 'spec={"n": 1}' in calls
+
+
+def test_the_dynamic_clients_cache_on_disk_leaves_a_test_repeatable(tmp_path):
+    def read(self):
+        connection = config.new_client_from_config(self.kubeconfig)
+        api = dynamic.DynamicClient(connection, cache_file=str(tmp_path / "cache"))
+        assert not api.resources.get(api_version="v1", kind="Secret").get(namespace="default").items
+
+    assert "its assertions held" in summary_of(read, Kube)
 
 
 def test_the_official_watch_raises_410():

@@ -161,3 +161,15 @@ def test_a_request_fails_while_etcd_has_no_quorum():
 
     calls = brief(failure_of(write, WithControlPlane), "Calls")
     assert 'api.patch(configmaps/a, {"data": {"n": "1"}}) -> failed: 50' in calls
+
+
+def test_a_conflict_with_an_object_of_the_example_cluster_says_where_it_comes_from():
+    def create(self):
+        for _ in range(2):
+            self.send("POST", CONFIG_MAPS, {"metadata": {"name": "web"}})
+        service = {"metadata": {"name": "web"}, "spec": {"ports": [{"port": 80}]}}
+        assert self.send("POST", "/api/v1/namespaces/default/services", service)[0] == 201
+
+    calls = brief(failure_of(create, Kube), "Calls")
+    assert "api.create(configmaps/web) -> failed: 409 AlreadyExists\n" in calls
+    assert "api.create(services/web) -> failed: 409 AlreadyExists; the cluster starts with" in calls

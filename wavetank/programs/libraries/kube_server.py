@@ -8,6 +8,7 @@ from math import inf
 from typing import Any, TypeAlias
 
 from wavetank.model.api.json_text import parse_json_object
+from wavetank.model.api.kinds import KINDS
 from wavetank.model.apiserver.rbac import AccessAttributes
 from wavetank.programs.libraries.calls import Calls, Outcome
 from wavetank.programs.libraries.http_requests import read_request
@@ -40,13 +41,17 @@ Answer: TypeAlias = Outcome[ServerResponse | WatchStream]
 _INVALID_REQUEST_CODES = (400, 415, 422)
 """These say that a request is wrong at any moment."""
 
+_CONFLICT = 409
 _NOT_IMPLEMENTED = 501
 
 _RESOURCES_WITHOUT_PODS = ("", "configmaps", "leases", "secrets")
 """The answers about these do not depend on the durations and placements of pods."""
 
-_DISCOVERY_PATH = re.compile(r"/(api|apis|openapi)(/|$)")
-"""A request for such a document is no call. A client sends dozens, whose order does not matter."""
+_DISCOVERY_PATH = re.compile(r"/(api|apis|openapi|version)(/|$)")
+"""A request for such a document is no call. A client sends dozens, whose order does not matter.
+
+The dynamic client also caches them in a file, so that only its first run would make those calls.
+"""
 
 
 class KubeServer:
@@ -111,12 +116,25 @@ class KubeServer:
                 reason = UNSUPPORTED_SUBRESOURCES.get(access.resource.partition("/")[2])
                 calls.refuse(subject, reason or UNSUPPORTED_SUBRESOURCES["token"])
             text = describe_response(response, is_write=_is_write(request))
+            if response.code == _CONFLICT and access.verb == "create":
+                text += self._describe_initial_object(access)
             outcome = Outcome(response, text, is_ok=response.code < 400)
             if _is_write(request):
                 self._note_write(access, response, f"{subject}: {text}")
         if access.resource:
             calls.note_answer(subject, outcome)
         return outcome
+
+    def _describe_initial_object(self, access: AccessAttributes) -> str:
+        """Say so if the cluster starts with the object, since no call in a report creates it."""
+        wanted = (access.resource, access.namespace, access.name)
+        for each in self._execution.plane.config.objects:
+            kind = KINDS.get(each.kind)
+            if kind and (kind.plural, each.metadata.namespace, each.metadata.name) == wanted:
+                return (
+                    "; the cluster starts with it (from manifests, config or the built-in example)"
+                )
+        return ""
 
     def _note_write(self, access: AccessAttributes, response: ServerResponse, text: str) -> None:
         """Let admission see the write. Warn of a kind of write that is invalid in every run."""
