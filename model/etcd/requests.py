@@ -228,7 +228,7 @@ class Txn:
         """Describe the request, for example ``if mod_revision of a = 2: put a=v3, else get a``."""
         text = ", ".join(operation.sentence() for operation in self.success)
         if self.compares:
-            text = f"if {', '.join(each.sentence() for each in self.compares)}: {text}"
+            text = f"if {', '.join(each.sentence() for each in self.compares)}: {text or 'nothing'}"
         if self.failure:
             text += f", else {', '.join(operation.sentence() for operation in self.failure)}"
         return text

@@ -15,7 +15,7 @@ import pytest
 from aetcd import rpc
 from grpc import insecure_channel
 
-from tests.programs.libraries.machines import Etcd
+from tests.programs.libraries.machines import Etcd, encoded
 from tests.stateful.concurrency import machines
 from tests.stateful.concurrency.machines import brief, failure_of, interruptions, summary_of
 from wavetank.core.errors import BadInput
@@ -241,3 +241,16 @@ def test_the_date_differs_before_and_after_a_request():
         assert timedelta(0) < datetime.now() - before < timedelta(milliseconds=1)
 
     assert "held" in summary_of(go, Etcd)
+
+
+def test_a_report_describes_a_serializable_read_and_a_transaction_with_only_an_else():
+    def go(self):
+        key = encoded("a")
+        is_first = {"key": key, "target": "VERSION", "version": "1"}
+        put = {"request_put": {"key": key, "value": encoded("x")}}
+        self.post("kv/txn", compare=[is_first], failure=[put])
+        assert self.get("a", serializable=True) == "y"
+
+    calls = brief(failure_of(go, Etcd), "Calls")
+    assert "etcd.txn(if version of a = 1: nothing, else put a=x)" in calls
+    assert "etcd.get(a, serializable)" in calls

@@ -8,6 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 
 import pytest
+import yaml
 from hypothesis import assume, note
 
 from tests.stateful.concurrency.machines import (
@@ -20,6 +21,7 @@ from tests.stateful.concurrency.machines import (
 from wavetank.core.errors import BadInput
 from wavetank.core.interception.thread_state import real_thread_id
 from wavetank.stateful.execution.concurrency import blocking
+from wavetank.stateful.pass_warnings import WeakPassWarning
 
 pytestmark = pytest.mark.slow
 
@@ -232,6 +234,16 @@ def test_an_exception_in_the_users_thread_fails_the_test():
 
     with pytest.raises(KeyError):
         once(go)
+
+
+def test_the_warning_about_a_librarys_thread_names_its_exception_and_line():
+    def go(self):
+        start(partial(yaml.safe_load, "*undefined")).join()
+        assert self.value("n") == ""
+
+    warning = r"a thread of yaml that can end with ComposerError at composer.py:\d+"
+    with pytest.warns(WeakPassWarning, match=warning):
+        summary_of(go)
 
 
 @everywhere

@@ -6,6 +6,8 @@ from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Any, NamedTuple, NoReturn, TypeAlias
 
+from attrs import evolve
+
 from wavetank.model.etcd.cluster import EtcdState
 from wavetank.model.etcd.errors import AUTH_NOT_ENABLED, GRPC_CODES, NO_LEADER
 from wavetank.model.etcd.lease_requests import (
@@ -237,6 +239,8 @@ def _describe_request(method: str, request: OwnRequest) -> str:
             return f"TTL {request.ttl} s"
         case LeaseRevoke() | LeaseKeepAlive() | LeaseTimeToLive():
             return str(request.id)
+        case Range(serializable=True):
+            return f"{_describe_request(method, evolve(request, serializable=False))}, serializable"
     return request.sentence().removeprefix(f"{method} ")
 
 

@@ -10,7 +10,9 @@ from collections.abc import Callable
 from contextlib import ExitStack, suppress
 from functools import cached_property
 from math import inf
+from pathlib import Path
 from threading import Thread
+from traceback import walk_tb
 from types import FrameType
 from typing import TYPE_CHECKING, Any, NoReturn, Self
 
@@ -214,7 +216,12 @@ class Runtime(ExitStack):
         if isinstance(error, AssertionError) or not is_test_failure(error):
             raise error
         library = package_of(entry.tb_frame)
-        self._rule_run.warn(library, f"has a thread of {library} that can end with an exception")
+        raised = type(error).__name__  # its message may have a secret
+        frames = [each for each in walk_tb(entry) if package_of(each[0]) == library]
+        frame, line = frames[-1]
+        position = f"{Path(frame.f_code.co_filename).name}:{line}"
+        problem = f"has a thread of {library} that can end with {raised} at {position}"
+        self._rule_run.warn(f"{raised} of {library}", problem)
 
     # Connections.
 
