@@ -8,7 +8,7 @@ from itertools import product
 import pytest
 
 from tests.programs.libraries.machines import CONFIG_MAPS, Kube
-from tests.stateful.concurrency.machines import brief, failure_of, interruptions, summary_of
+from tests.stateful.concurrency.machines import brief, failure_of, interruptions, once, summary_of
 from wavetank import ControlPlaneConfig
 
 pytestmark = pytest.mark.slow
@@ -173,3 +173,33 @@ def test_a_conflict_with_an_object_of_the_example_cluster_says_where_it_comes_fr
     calls = brief(failure_of(create, Kube), "Calls")
     assert "api.create(configmaps/web) -> failed: 409 AlreadyExists\n" in calls
     assert "api.create(services/web) -> failed: 409 AlreadyExists; the cluster starts with" in calls
+
+
+def test_time_passes_while_a_client_polls_a_discovery_document():
+    def go(self):
+        def poll():
+            while not finished:
+                self.send("GET", "/version")
+
+        def finish():
+            time.sleep(3)
+            finished.append(self.prepare())
+
+        finished = []
+        self.concurrently(poll, finish)
+        return finished
+
+    assert once(go, Kube)
+
+
+@pytest.mark.parametrize("is_client", [False, True])
+def test_polling_a_discovery_document_in_vain_never_finishes(is_client):
+    def go(self):
+        def poll():
+            while self.send("GET", "/apis/example.com/v1")[0] == 404:
+                pass
+
+        return self.concurrently(poll) if is_client else poll()
+
+    with pytest.raises(AssertionError, match="it never finishes"):
+        once(go, Kube)

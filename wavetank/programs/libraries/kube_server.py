@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections import Counter
 from functools import partial
 from math import inf
 from typing import Any, TypeAlias
@@ -53,6 +54,12 @@ _DISCOVERY_PATH = re.compile(r"/(api|apis|openapi|version)(/|$)")
 The dynamic client also caches them in a file, so that only its first run would make those calls.
 """
 
+MAX_DOCUMENT_READS = 20
+"""Further reads of one document, with no other request between them, are calls.
+
+The client then polls. Only calls let time pass in its loop, and show that it never finishes.
+"""
+
 
 class KubeServer:
     """The API server of one run of a procedure."""
@@ -60,6 +67,7 @@ class KubeServer:
     def __init__(self, execution: Execution[Any]) -> None:
         self._execution = execution
         self._dropped = DroppedEvents()
+        self._document_reads: Counter[str] = Counter()
 
     def serve(self, peer: Peer) -> None:
         """Answer the request of a connection."""
@@ -70,7 +78,12 @@ class KubeServer:
         access = attributes_of(request)
         self._note_use(access)
         backend = RunBackend(self._execution)
-        if _DISCOVERY_PATH.match(access.path):
+        is_document = _DISCOVERY_PATH.match(access.path) is not None
+        if is_document:
+            self._document_reads[access.path] += 1
+        else:
+            self._document_reads.clear()
+        if is_document and self._document_reads[access.path] <= MAX_DOCUMENT_READS:
             events_get_through(self._execution, inf)
             document = handle_request(backend, request)
             assert isinstance(document, ServerResponse)
