@@ -15,7 +15,7 @@ import pytest
 from aetcd import rpc
 from grpc import insecure_channel
 
-from tests.programs.libraries.machines import Etcd, encoded
+from tests.programs.libraries.machines import Etcd, encoded, request
 from tests.stateful.concurrency import machines
 from tests.stateful.concurrency.machines import brief, failure_of, interruptions, summary_of
 from wavetank.core.errors import BadInput
@@ -254,3 +254,19 @@ def test_a_report_describes_a_serializable_read_and_a_transaction_with_only_an_e
     calls = brief(failure_of(go, Etcd), "Calls")
     assert "etcd.txn(if version of a = 1: nothing, else put a=x)" in calls
     assert "etcd.get(a, serializable)" in calls
+
+
+@pytest.mark.parametrize(
+    ("method", "path", "body", "line"),
+    [
+        ("POST", "/v3alpha/kv/put", {}, "etcd.request(POST /v3alpha/kv/put) -> failed: 404"),
+        ("GET", "/v3/kv/put", None, "etcd.request(GET /v3/kv/put) -> failed: 405"),
+        ("POST", "/v3/kv/put", "{", "etcd.request(POST /v3/kv/put) -> failed: the body is not"),
+        ("POST", "/v3/kv/put", {"key": "*"}, "etcd.put() -> failed: "),
+    ],
+)
+def test_an_invalid_request_is_a_call(method, path, body, line):
+    def go(self):
+        assert request(self.etcd_url, method, path, body)[0] == 200
+
+    assert line in brief(failure_of(go, Etcd), "Calls")

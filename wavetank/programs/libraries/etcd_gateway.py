@@ -10,7 +10,14 @@ from typing import Any
 
 from wavetank.programs.libraries.calls import Calls, Outcome
 from wavetank.programs.libraries.etcd_json import Message
-from wavetank.programs.libraries.etcd_service import KEEP_ALIVE, VERSION, WATCH, EtcdService, Status
+from wavetank.programs.libraries.etcd_service import (
+    KEEP_ALIVE,
+    VERSION,
+    WATCH,
+    EtcdService,
+    Status,
+    failure,
+)
 from wavetank.programs.libraries.etcd_streams import serve_call
 from wavetank.programs.libraries.http_requests import read_request
 from wavetank.programs.serve.handler import IncomingRequest, ServerResponse
@@ -68,10 +75,9 @@ def serve_gateway(execution: Execution[Any], peer: Peer) -> None:
     elif rpc is None and _OTHER_SERVICES.match(path):
         service.refuse(path)
     elif rpc is None:
-        calls.note_answer(f"{request.method} {path}", Outcome(None, "404 Not Found", is_ok=False))
-        _send(peer, ServerResponse(404, b"Not Found\n", _TEXT))
+        _reject(service, request, _http_error(HTTPStatus.NOT_FOUND))
     elif request.method != "POST":
-        _send(peer, ServerResponse(405, b"Method Not Allowed\n", _TEXT))
+        _reject(service, request, _http_error(HTTPStatus.METHOD_NOT_ALLOWED))
     else:
         _serve_method(service, rpc, request)
 
@@ -82,7 +88,8 @@ def _serve_method(service: EtcdService, rpc: str, request: IncomingRequest) -> N
     try:
         messages = _parse_messages(request.body)
     except ValueError as error:
-        _send(peer, Status("INVALID_ARGUMENT", f"the body is not JSON: {error}"))
+        status = Status("INVALID_ARGUMENT", f"the body is not JSON: {error}")
+        _reject(service, request, failure(status))
         return
     if rpc in (WATCH, KEEP_ALIVE):
         stream = _GatewayStream(peer, messages)
@@ -92,6 +99,17 @@ def _serve_method(service: EtcdService, rpc: str, request: IncomingRequest) -> N
             peer.reset()
     else:
         _send(peer, service.answer(rpc, messages[0] if messages else {}))
+
+
+def _http_error(status: HTTPStatus) -> Outcome[ServerResponse]:
+    response = ServerResponse(status.value, f"{status.phrase}\n".encode(), _TEXT)
+    return Outcome(response, f"{status.value} {status.phrase}", is_ok=False)
+
+
+def _reject(service: EtcdService, request: IncomingRequest, outcome: Outcome[Any]) -> None:
+    __tracebackhide__ = True
+    contents = f"{request.method} {request.target.partition('?')[0]}"
+    _send(service.calls.peer, service.reject("request", contents, outcome).response)
 
 
 def _parse_messages(body: bytes) -> list[Message]:

@@ -150,6 +150,12 @@ class EtcdService:
             timeout=(REQUEST_TIMEOUT_SECONDS, failure(TIMED_OUT)),
         )
 
+    def reject(self, method: str, contents: str, outcome: Outcome[Any]) -> Outcome[Any]:
+        """Make the call for a request that is invalid. A library may retry it forever."""
+        __tracebackhide__ = True
+        self.calls.note_answer(contents or method, outcome)
+        return self.call(method, "", contents, lambda: outcome)
+
     def answer(self, rpc: str, message: object) -> Message | Status | None:
         """Answer a message of a method such as ``KV/Put``. With None, the connection breaks."""
         __tracebackhide__ = True
@@ -160,8 +166,7 @@ class EtcdService:
             request = decode_request(kind, message)
         except MalformedMessage as error:
             status = Status("INVALID_ARGUMENT", str(error))
-            self.calls.note_answer(method, failure(status))
-            return status
+            return self.reject(method, "", failure(status)).response
         contents = printable(_describe_request(method, request))
         send = partial(self._send, method, request, contents)
         send_late = None if is_read_only(request) else partial(send, is_late=True)
