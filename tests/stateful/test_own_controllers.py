@@ -161,14 +161,16 @@ def test_a_method_is_checked_and_its_trace_holds_after_the_fix(run, wavetank, tm
     assert wavetank(*replay_arguments(result)).returncode == 0
 
 
-def test_a_history_that_fails_only_with_the_first_reconcile_gives_a_warning(run, tmp_path):
+def test_a_history_that_fails_only_with_the_first_reconcile_is_in_the_summary(run, tmp_path):
     write_project(tmp_path, "never updates", is_fixed=True)
     controller = tmp_path / "mine.py"
     controller.write_text(controller.read_text() + WRITES_ONCE)
     options = '    faults = {}\n    user_operations = ["apply"]\n    max_user_operations = 1'
     result = run(options)
     result.assert_outcomes(passed=1)
-    result.stdout.fnmatch_lines(["*each_object_is_written_once is violated if it also sees*"])
+    result.stdout.fnmatch_lines(
+        ["*the first reconcile, which violates each_object_is_written_once*"]
+    )
     result = run(f"{options}\n    start_converged = False")
     result.stdout.fnmatch_lines(["*default/main-a is written again*"])
 
@@ -181,16 +183,18 @@ def test_a_claim_that_only_the_small_cluster_violates_does_not_fail(run, tmp_pat
 
 
 @pytest.mark.parametrize(
-    ("style", "cluster"),
-    [("relies on a workload", "the whole"), ("reads a workload for an edit", "a small")],
+    ("style", "has_dismissed_runs"),
+    [("relies on a workload", False), ("reads a workload for an edit", True)],
 )
-def test_a_controller_may_need_what_the_small_cluster_lacks(run, tmp_path, style, cluster):
+def test_a_controller_may_need_what_the_small_cluster_lacks(
+    run, tmp_path, style, has_dismissed_runs
+):
     write_project(tmp_path, style, has_web=True)
     options = '    vary = ()\n    faults = {}\n    user_operations = ["apply"]\n    hunt_steps = 50'
     result = run(options + ONE_ROOT)
     result.assert_outcomes(passed=1)
-    result.stdout.fnmatch_lines([f"*store-controller in {cluster} cluster*"])
-    assert ("failed only for lack of objects" in result.stdout.str()) == (cluster == "a small")
+    result.stdout.fnmatch_lines(["*store-controller in the whole cluster*"])
+    assert ("failed only for lack of objects" in result.stdout.str()) == has_dismissed_runs
 
 
 READS_AT_START = """

@@ -143,6 +143,7 @@ def test_the_timelines_of_a_dead_worker_are_played(base, accepted):
         def dies(self):
             if is_cordoned(self, "n3") and os.getpid() != parent:
                 os._exit(1)
+            assert self.state.objects("Node")
 
     shared = run_test(Dies)
     assert accepted

@@ -8,6 +8,7 @@ from attrs import evolve
 from tests.stateful.control_plane.observe import holder, scales, seconds_until
 from tests.support.shipped_traces import shipped_traces
 from wavetank import BadInput, ControlPlaneConfig, FullConfig, RaftConfig
+from wavetank.core.traces.trace import TRACE_VERSION
 from wavetank.core.traces.trace_file import dump_trace, load_trace, read_trace
 from wavetank.core.variants import warm_ups
 from wavetank.stateful import FullMachine
@@ -93,7 +94,8 @@ def test_a_trace_keeps_the_hosts_and_every_action(full):
     cluster.heal()
     assert cluster.etcdctl.snapshot_restore(snapshot, bump_revision=1000)
     cluster.run_for(5)
-    run, shipped = cluster.current_run, read_trace(shipped_traces("full-K6")[0])
+    run = cluster.current_run
+    shipped = evolve(read_trace(shipped_traces("full-K6")[0]), version=TRACE_VERSION)
     trace = evolve(shipped, config=run.config, actions=tuple(run.actions), digests=())
     loaded = load_trace(dump_trace(trace), "trace")
     assert (loaded.config, loaded.actions) == (trace.config, trace.actions)
