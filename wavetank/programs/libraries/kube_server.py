@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import re
+from collections import Counter
 from functools import partial
 from math import inf
 from typing import Any, TypeAlias
 
 from wavetank.model.api.json_text import parse_json_object
+from wavetank.model.api.kinds import KINDS
 from wavetank.model.apiserver.rbac import AccessAttributes
 from wavetank.programs.libraries.calls import Calls, Outcome
 from wavetank.programs.libraries.http_requests import read_request
@@ -40,13 +42,23 @@ Answer: TypeAlias = Outcome[ServerResponse | WatchStream]
 _INVALID_REQUEST_CODES = (400, 415, 422)
 """These say that a request is wrong at any moment."""
 
+_CONFLICT = 409
 _NOT_IMPLEMENTED = 501
 
 _RESOURCES_WITHOUT_PODS = ("", "configmaps", "leases", "secrets")
 """The answers about these do not depend on the durations and placements of pods."""
 
-_DISCOVERY_PATH = re.compile(r"/(api|apis|openapi)(/|$)")
-"""A request for such a document is no call. A client sends dozens, whose order does not matter."""
+_DISCOVERY_PATH = re.compile(r"/(api|apis|openapi|version)(/|$)")
+"""A request for such a document is no call. A client sends dozens, whose order does not matter.
+
+The dynamic client also caches them in a file, so that only its first run would make those calls.
+"""
+
+MAX_DOCUMENT_READS = 20
+"""Further reads of one document, with no other request between them, are calls.
+
+The client then polls. Only calls let time pass in its loop, and show that it never finishes.
+"""
 
 
 class KubeServer:
@@ -55,6 +67,7 @@ class KubeServer:
     def __init__(self, execution: Execution[Any]) -> None:
         self._execution = execution
         self._dropped = DroppedEvents()
+        self._document_reads: Counter[str] = Counter()
 
     def serve(self, peer: Peer) -> None:
         """Answer the request of a connection."""
@@ -65,7 +78,12 @@ class KubeServer:
         access = attributes_of(request)
         self._note_use(access)
         backend = RunBackend(self._execution)
-        if _DISCOVERY_PATH.match(access.path):
+        is_document = _DISCOVERY_PATH.match(access.path) is not None
+        if is_document:
+            self._document_reads[access.path] += 1
+        else:
+            self._document_reads.clear()
+        if is_document and self._document_reads[access.path] <= MAX_DOCUMENT_READS:
             events_get_through(self._execution, inf)
             document = handle_request(backend, request)
             assert isinstance(document, ServerResponse)
@@ -111,12 +129,25 @@ class KubeServer:
                 reason = UNSUPPORTED_SUBRESOURCES.get(access.resource.partition("/")[2])
                 calls.refuse(subject, reason or UNSUPPORTED_SUBRESOURCES["token"])
             text = describe_response(response, is_write=_is_write(request))
+            if response.code == _CONFLICT and access.verb == "create":
+                text += self._describe_initial_object(access)
             outcome = Outcome(response, text, is_ok=response.code < 400)
             if _is_write(request):
                 self._note_write(access, response, f"{subject}: {text}")
         if access.resource:
             calls.note_answer(subject, outcome)
         return outcome
+
+    def _describe_initial_object(self, access: AccessAttributes) -> str:
+        """Say so if the cluster starts with the object, since no call in a report creates it."""
+        wanted = (access.resource, access.namespace, access.name)
+        for each in self._execution.plane.config.objects:
+            kind = KINDS.get(each.kind)
+            if kind and (kind.plural, each.metadata.namespace, each.metadata.name) == wanted:
+                return (
+                    "; the cluster starts with it (from manifests, config or the built-in example)"
+                )
+        return ""
 
     def _note_write(self, access: AccessAttributes, response: ServerResponse, text: str) -> None:
         """Let admission see the write. Warn of a kind of write that is invalid in every run."""
