@@ -32,6 +32,8 @@ TestStores.settings = settings(max_examples=2, stateful_step_count=5, deadline=N
 
 ON_SLICE = "these timelines ran on a slice without nodes, workloads or their controllers"
 
+WARM = "    start_converged = True"
+
 CLAIMS_ABOUT_CHILDREN = """
     @invariant()
     def children_have_owners(self):
@@ -102,12 +104,13 @@ def test_claims_about_the_controllers_objects_stay_on_the_slice(run):
     ("body", "controller", "reason"),
     [
         ("", "reads what it does not watch", "has a controller that uses Deployment objects"),
+        (WARM, "looks for a workload only once", "has a controller that uses Deployment objects"),
         (method("len(self.state.objects(Pod)) < 9"), "never updates", "reads Pod objects"),
         (method("self.state.clock >= 0"), "never updates", "reads state.clock"),
         (method("time.time()"), "never updates", "reads the time"),
         (READS_NODES, "never updates", "reads state.nodes"),
     ],
-    ids=["request", "query", "clock", "time", "function"],
+    ids=["request", "warm-up", "query", "clock", "time", "function"],
 )
 def test_a_test_that_depends_on_more_gets_the_whole_cluster(run, body, controller, reason):
     output = output_of_pass(run(body, controller))

@@ -173,6 +173,13 @@ BODIES = {
     if first:
         yield first
 """,
+    "looks for a workload only once": """
+    if view.get(ConfigMap, "default/mode") is None:
+        found = yield Get(Deployment, "default/web")
+        yield Create(ConfigMap(ObjectMeta("mode", "default"), FrozenMap(dict(web=str(found.ok)))))
+    if first:
+        yield first
+""",
     "reads what it does not watch": """
     for kind, name in ((Secret, "credentials"), (Deployment, "web")):
         if not (yield Get(kind, "default/" + name)).ok:

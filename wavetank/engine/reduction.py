@@ -144,7 +144,7 @@ def _search_controller_slice(
     except OutsideSlice as outside:
         coverage.reduction = (_ran_on_whole(f"the test {outside.reads.everything}"),)
         return None
-    except (NotConverged, ProgramError):  # in the warm-up, which no invariant watches
+    except (NotConverged, ProgramError):  # in the warm-up
         coverage.reduction = (_ran_on_whole("it does not start without nodes and workloads"),)
         return None
     has_workloads = leaves_out_objects(client.setups.under().start.config)
