@@ -1,6 +1,7 @@
 """Which changes count as configuring a machine class."""
 
 import time
+from concurrent import futures
 
 import pytest
 
@@ -38,6 +39,22 @@ def test_a_patched_library_function_is_a_change(shop, monkeypatch):
     before = inputs_of(shop)
     monkeypatch.setattr(time, "sleep", print)
     assert changed_input(before, inputs_of(shop)) == "time.sleep"
+
+
+def test_a_name_that_a_library_imports_lazily_is_a_change_only_if_patched(monkeypatch):
+    class Pooled(KubeMachine):
+        def pool(self):
+            return futures.ThreadPoolExecutor()
+
+    class ThreadPoolExecutor:
+        pass
+
+    monkeypatch.delitem(vars(futures), "ThreadPoolExecutor", raising=False)
+    before = inputs_of(Pooled)
+    assert futures.ThreadPoolExecutor is vars(futures)["ThreadPoolExecutor"]
+    assert changed_input(before, inputs_of(Pooled)) == ""
+    monkeypatch.setattr(futures, "ThreadPoolExecutor", ThreadPoolExecutor)
+    assert changed_input(before, inputs_of(Pooled)) == "concurrent.futures.ThreadPoolExecutor"
 
 
 def test_a_written_manifest_is_a_change(shop, tmp_path):
