@@ -147,5 +147,6 @@ def test_a_request_outside_a_procedure_is_refused():
 
 def test_the_error_without_h11_names_the_extra(monkeypatch):
     monkeypatch.setitem(sys.modules, "h11", None)
+    monkeypatch.setitem(sys.modules, "wavetank.programs.libraries.etcd_gateway", None)  # imports it
     with pytest.raises(BadInput, match=r"pip install 'wavetank\[libraries\]'"):
         summary_of(lambda self: self.put("a", "1"), Etcd)

@@ -7,6 +7,7 @@ from functools import partial
 from importlib.util import find_spec
 from typing import Any
 
+from wavetank.core.modules.extras import require_extra
 from wavetank.programs.libraries.addresses import (
     as_default_cluster,
     kubeconfig_file,
@@ -37,6 +38,7 @@ def start_servers(execution: Execution[Any], runtime: Runtime) -> None:
         patch_grpc(runtime.patches)
     if not execution.setup.has_address:
         return
+    require_extra("a test that reads api_url, kubeconfig or etcd_url", "libraries")
     runtime.patches.enter_context(without_proxies())
     # Both need the extra, and Raft is slow to import.
     if execution.time.raft_schedule is None:
