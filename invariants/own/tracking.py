@@ -5,7 +5,7 @@ Nothing is assumed about a controller except the kinds it declares and the write
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
 import attrs
@@ -67,19 +67,13 @@ def controller_for_process(process: str) -> Controller | None:
     return _registered.get(component_name_of(ProcessName(process)))
 
 
-def requested_kinds(observed: Iterable[object]) -> Iterator[str]:
-    """Yield the kind of each request of a user-supplied controller among these observations."""
-    for call in (each for each in observed if isinstance(each, Asked)):
-        if controller_for_process(call.process) and isinstance(call.request, Request):
-            yield request_target(call.request)[0]
-
-
 def request_listener(listen: Callable[[str], None]) -> Invariant:
     """Return an invariant that always holds, and reports the kind of each controller's request."""
 
     def report(before: Any, action: Any, after: Any, observed: tuple[Asked, ...]) -> Iterator[str]:
-        for kind in requested_kinds(observed):
-            listen(kind)
+        for call in observed:
+            if controller_for_process(call.process) and isinstance(call.request, Request):
+                listen(request_target(call.request)[0])
         yield from ()
 
     return Invariant("request_listener", "kube", Kind.TRANSITION, "", report, "", sees=(Asked,))

@@ -206,7 +206,6 @@ class ReducedSetups(Generic[S]):
         watcher = ControllerWatcher(self.graph)
         checker = watcher.watching(self.whole.start.checker)
         setup = self.whole.with_config(space.config_under(LUCKIEST), checker)
-        watcher.watch_warm_up(setup.start.model, setup.start.config)
         return evolve(setup, known=StepCache(), assumptions=space, watcher=watcher)
 
     def _build_slice(self, reduction: Reduction) -> S:

@@ -6,7 +6,7 @@ reads only those.
 
 The whole cluster is searched instead in these cases:
 
-- A controller of the user's watches another kind, or sends a request about one, even in the warm-up.
+- A controller of the user's watches another kind, or sends a request about one.
 - An invariant or ``teardown`` reads another kind, the time, or any other part of the state.
 - A server in the cluster can take part in a request: an admission webhook or an APIService.
 - The cluster is imported, has control-plane hosts, or has a fault or an operation of the user's.
@@ -15,7 +15,7 @@ The whole cluster is searched instead in these cases:
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from functools import wraps
+from functools import partial, wraps
 from typing import Any
 
 from attrs import evolve
@@ -24,14 +24,13 @@ from wavetank.core.extensions import is_user_invariant
 from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, Kind
-from wavetank.invariants.own.tracking import registered_controllers, request_listener, requested_kinds
+from wavetank.invariants.own.tracking import registered_controllers, request_listener
 from wavetank.model.api.kind_names import kind_name
 from wavetank.model.api.kind_table import KINDS
 from wavetank.model.apiserver.watch_cache import ALL_KINDS_STREAM
 from wavetank.model.assembled.kube import DEFAULT_CONTROLLERS, OPTIONAL_CONTROLLERS
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.controllers.garbage_collector import GARBAGE_COLLECTOR
-from wavetank.model.interface import Model
 from wavetank.search.reduction.dependencies import DependencyGraph
 from wavetank.search.reduction.reads import OBJECT_QUERIES, ClaimReads, ReadWatcher, WatchedState
 
@@ -144,23 +143,9 @@ class ControllerWatcher(ReadWatcher):
         if not _is_independent(kind, self._graph.plane.config):
             self.note_everything(f"{verb} {kind} objects")
 
-    def _note_request(self, kind: str) -> None:
-        self._note_kind("has a controller that uses", kind)
-
-    def watch_warm_up(self, model: Model[Any], config: KubeConfig) -> None:
-        """Report the requests before a run's start. A controller may keep what it learnt then."""
-        state = model.start(evolve(config, warm_up=0))
-        for _ in range(config.warm_up):
-            for action in model.recovery(state):
-                if model.why_not(state, action) is None:
-                    transition = model.step(state, action)
-                    state = transition.state
-                    for kind in requested_kinds(transition.observed):
-                        self._note_request(kind)
-
     def watching(self, checker: Checker[Any]) -> Checker[Any]:
         """Return a checker that also reports the controllers' requests, and what claims read."""
-        requests = request_listener(self._note_request)
+        requests = request_listener(partial(self._note_kind, "has a controller that uses"))
         invariants = (
             evolve(each, check=self._watched(each.check)) if is_user_invariant(each) else each
             for each in checker.invariants
