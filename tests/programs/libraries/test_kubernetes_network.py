@@ -203,3 +203,16 @@ def test_polling_a_discovery_document_in_vain_never_finishes(is_client):
 
     with pytest.raises(AssertionError, match="it never finishes"):
         once(go, Kube)
+
+
+def test_the_budget_of_the_timelines_counts_the_work_of_a_library(monkeypatch):
+    class Crashing(Kube):
+        faults = {"crash_node": 1}
+        vary = ()
+
+    def read(self):
+        assert self.send("GET", CONFIG_MAPS)[0] == 200
+
+    assert "; 3 faults at 1 injection point" in summary_of(read, Crashing)
+    monkeypatch.setattr("wavetank.stateful.execution.concurrency.runtime.CONNECTION_COST", 10**9)
+    assert "; 1 of 3 faults at 1 injection point" in summary_of(read, Crashing)

@@ -277,7 +277,7 @@ class TimelineSearch:
         if cached_steps is None:
             cached_steps = min(result.prefix_steps, task.cached_steps)
         cost = result.steps - cached_steps + REPLAYED_STEP_COST * (1 + result.actions)
-        cost += self._charges[task.stage]
+        cost += self._charges[task.stage] + result.library_work
         self.spent += cost
         self._limits[task.stage] -= cost
         self._spent_in[task.stage] += cost

@@ -88,6 +88,11 @@ class TimelineTarget:
         )
 
     @property
+    def library_work(self) -> int:
+        """An estimate of what client libraries have computed in it, in small steps."""
+        return 0
+
+    @property
     def run(self) -> Run[Any]:
         """The run so far."""
         return self._run

@@ -120,6 +120,7 @@ class VisitResult:
     - ``slots``, ``variations``, ``places``: the ways to extend it.
     - ``steps``, ``actions``: its small steps, whether cached or not, and its actions.
     - ``prefix_steps``, ``prefix_actions``: those that it has in common with the one it extends.
+    - ``library_work``: that of its target. No cache saves any of it.
     - ``has_repeated``, ``has_left_job_running``: whether it ended because CronJobs repeated
       themselves, or at its limit while a Job was running.
     - ``peers``: the pods and hosts that started or stopped after a single disturbance.
@@ -139,6 +140,7 @@ class VisitResult:
     actions: int = 0
     prefix_steps: int = 0
     prefix_actions: int = 0
+    library_work: int = 0
     has_repeated: bool = False
     has_left_job_running: bool = False
     places: CallPlaces | None = None
@@ -188,6 +190,7 @@ class VisitPlayer:
                 result.peers = peers_in_run(first, target.run.actions, last)
         finally:
             result.steps, result.actions = self._progress(target)
+            result.library_work = target.library_work
             result.has_repeated = target.has_repeated
             result.has_left_job_running = target.schedule.has_left_job_running
 
