@@ -73,10 +73,17 @@ def _is_guard(statement):
 def _without_check(statement):
     """Return statements that make the same calls and go on whatever the result, or None."""
     if isinstance(statement, ast.Assert) or _is_guard(statement):
-        return [ast.Expr(statement.test)]
+        return [_discarded(statement.test)]
     if isinstance(statement, ast.If):
-        return [ast.Expr(statement.test), *statement.body]
+        return [_discarded(statement.test), *statement.body]
     if isinstance(statement, ast.Return) and isinstance(statement.value, ast.BoolOp):
         *first, last = statement.value.values
-        return [*map(ast.Expr, first), ast.Return(last)]
+        return [*map(_discarded, first), ast.Return(last)]
     return None
+
+
+def _discarded(value):
+    """A comparison that is a whole statement would be reported as a forgotten ``assert``."""
+    if isinstance(value, ast.Call):
+        return ast.Expr(value)
+    return ast.Assign([ast.Name("_", ast.Store())], value)

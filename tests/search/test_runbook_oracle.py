@@ -38,7 +38,7 @@ def test_each_operand_of_a_guard_is_mutated():
     source = "def roll(self):\n    if not (self.wait_for() and self.go()):\n        return"
     found = {title: " ".join(text.split()[2:]) for title, text in mutants(source)}
     assert found["line 2: in operand 1, drop the wait"] == "pass if not self.go(): return"
-    assert found["line 2: in operand 1, drop the check"].startswith("not self.wait_for() if not")
+    assert found["line 2: in operand 1, drop the check"].startswith("_ = not self.wait_for() if")
     assert found["line 2: in operand 1, swap with the next"].startswith("if not self.go()")
 
 
