@@ -24,7 +24,7 @@ from wavetank.invariants.proofs.refinement.mapping import Refinement
 from wavetank.invariants.proofs.rolling_update import rollout
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.workloads import Deployment, ReplicaSet
-from wavetank.model.apiserver.requests import Create, Request, Update
+from wavetank.model.apiserver.requests import Create, Request, Update, UpdateStatus
 from wavetank.model.client.observed import Answered, Asked, ReconcileBegan, ReconcileRan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.frozen_map import FrozenMap
@@ -104,15 +104,20 @@ def _abstract_replica_counts(deployment: Deployment, sets: list[ReplicaSet]) -> 
     return sums
 
 
+def _annotates(deployment: Deployment, sync: SyncRecord) -> bool:
+    """The controller writes a Deployment's revision through the status subresource."""
+    written = (each.obj for each in sync.requests if isinstance(each, Update | UpdateStatus))
+    annotations = (each.metadata.annotations for each in written if each.kind == Deployment.kind)
+    return any(each != deployment.metadata.annotations for each in annotations)
+
+
 def _check_sync_refines(deployment: Deployment, sync: SyncRecord) -> None:
     """Raise ``NotAStep`` unless the sync's writes are the abstract controller's step."""
     written = [each.obj for each in sync.requests if isinstance(each, Create | Update)]
     sets = {rs.metadata.name: rs for rs in (*sync.owned, *written) if isinstance(rs, ReplicaSet)}
     old = _abstract_replica_counts(deployment, list(sync.owned))
     new = _abstract_replica_counts(deployment, list(sets.values()))
-    if old == new and (
-        len(sets) > len(sync.owned) or any(o.kind == Deployment.kind for o in written)
-    ):
+    if old == new and (len(sets) > len(sync.owned) or _annotates(deployment, sync)):
         return  # it created an empty ReplicaSet or annotated the Deployment, and will sync again
     bounds, replicas = rollout_bounds(deployment), deployment.spec.replicas
     limits = {"max_surge": bounds.most - replicas, "max_unavailable": replicas - bounds.least}

@@ -48,7 +48,7 @@ def unmuted_mutant(right):
 def noop_mutant(value=None):
     """A program that asks nothing."""
 
-    def wrong(*_):
+    def wrong(*_, **__):
         yield from ()
         return value
 

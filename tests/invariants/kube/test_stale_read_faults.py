@@ -38,15 +38,15 @@ FAULTS = {
     "workload_adopts_only_matching_orphans": (
         ("controllers.adoption", "claim_objects", "elif owner_is_live:", "else:"),
         {"subject": "stateful_set_adoption"},
-        "settle; hold *garbage-collector; patch_object ControllerRevision removes labels.app; "
+        "settle; hold *garbage-collector; patch_object Pod removes labels.app; "
         "delete_with StatefulSet Orphan; settle",
     ),
     "controller_enqueues_event_that_needs_reconcile": (
         (
             "controllers.cron_job.controller",
             "_keys_for_event",
-            "else owner_keys_for_event",
-            'else () if event.type == "DELETED" else owner_keys_for_event',
+            "return owner_keys_for_event",
+            'return () if event.type == "DELETED" else owner_keys_for_event',
         ),
         {"subject": "cron_job_history"},
         "settle; wait 2; delete_matching; settle",

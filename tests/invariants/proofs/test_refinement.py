@@ -66,6 +66,11 @@ def test_the_model_refines_the_proofs(model, variant, steps):
 
 
 @pytest.mark.slow
+def test_a_sync_that_only_writes_the_revision_refines_the_rolling_update():
+    assert not hunt_refinement("kube", defect_named("F1").config, 3000).traces
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("defect", "proof"),
     [
