@@ -9,7 +9,7 @@ from math import inf
 from typing import Any, TypeAlias
 
 from wavetank.model.api.json_text import parse_json_object
-from wavetank.model.api.kinds import KINDS
+from wavetank.model.api.kind_table import KINDS
 from wavetank.model.apiserver.rbac import AccessAttributes
 from wavetank.programs.libraries.calls import Calls, Outcome
 from wavetank.programs.libraries.http_requests import read_request
