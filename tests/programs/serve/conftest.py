@@ -7,7 +7,7 @@ import pytest
 from wavetank.programs.serve import Cluster, serving
 
 
-@pytest.fixture(scope="package")
+@pytest.fixture(scope="module")
 def cluster() -> Iterator[Cluster]:
     """Three nodes, served; whatever is done to it, no invariant is broken."""
     with serving() as served:
