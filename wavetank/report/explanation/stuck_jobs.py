@@ -15,6 +15,7 @@ from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.cluster_import import is_node_unreachable
+from wavetank.model.controllers.job.conditions import FAILURE_TARGET, SUCCESS_CRITERIA_MET
 from wavetank.model.controllers.job.failures import only_replace_failed_pods
 from wavetank.report.explanation.causes import Cause, CauseKind, pod_cause
 
@@ -23,14 +24,14 @@ def waits_to_complete(workload: Any) -> bool:
     """Return whether this is a Job whose work is done, so that it needs no further pod."""
     if not isinstance(workload, Job):
         return False
-    return is_condition_true(workload.status.conditions, "SuccessCriteriaMet")
+    return is_condition_true(workload.status.conditions, SUCCESS_CRITERIA_MET)
 
 
 def waits_to_replace(workload: Any) -> bool:
     """Return whether this is a Job that may need a pod, but replaces none that is Terminating."""
     if not isinstance(workload, Job) or waits_to_complete(workload):
         return False
-    has_failed = is_condition_true(workload.status.conditions, "FailureTarget")
+    has_failed = is_condition_true(workload.status.conditions, FAILURE_TARGET)
     return only_replace_failed_pods(workload) and not has_failed
 
 
