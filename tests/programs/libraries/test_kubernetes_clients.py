@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+from weakref import WeakSet
 
 import pytest
 from hypothesis.stateful import invariant
@@ -17,6 +18,7 @@ from tests.stateful.concurrency.machines import (
     summary_of,
 )
 from wavetank.core.traces.trace_file import dump_trace, load_trace
+from wavetank.stateful.execution.concurrency import finalizers
 
 pytestmark = pytest.mark.slow
 
@@ -211,3 +213,20 @@ def test_a_machine_can_keep_a_client_and_its_invariant_waits_for_each_response()
         self.concurrently(lambda: self.create("a"), lambda: self.create("b"))
 
     assert "complete: " in summary_of(go, WithClient)
+
+
+def test_the_pool_of_a_client_keeps_no_run_alive(monkeypatch):
+    """urllib3 registers the queue of each pool with a finalizer, and so with a module."""
+
+    def go(self):
+        runs.add(self._wavetank)
+        most.append(len(runs))
+        self.api = core_api()
+        counting(add_by_replace)(self)
+        self.stream = self.api.list_namespaced_config_map("default", _preload_content=False)
+
+    monkeypatch.setattr(finalizers, "RUNS_PER_COLLECTION", 6)
+    runs = WeakSet()
+    most = []
+    summary_of(go, Kube)
+    assert max(most) < len(most) / 2

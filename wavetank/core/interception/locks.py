@@ -20,6 +20,8 @@ from wavetank.core.interception.simulator import Threads
 acquire_really = LockType.acquire
 """Acquires a ``Lock`` without the scheduler."""
 
+_REAL_METHODS = {LockType: dict(vars(LockType)), RLock: dict(vars(RLock))}
+
 _CONDITION_METHODS = ("acquire", "release", "_is_owned", "_release_save", "_acquire_restore")
 
 
@@ -76,7 +78,7 @@ def _patch_lock(patches: Patches, threads: Threads) -> None:
 
 def _patch_reentrant_lock(patches: Patches, threads: Threads) -> None:
     holds: WeakKeyDictionary[RLock, _Hold] = WeakKeyDictionary()
-    real = dict(vars(RLock))
+    real = _REAL_METHODS[RLock]
 
     def is_held_by_other(lock: RLock) -> bool:
         return lock in holds and holds[lock].thread != threads.current_thread()
@@ -134,13 +136,18 @@ def _patch_reentrant_lock(patches: Patches, threads: Threads) -> None:
 
 
 def _forwarded_to_lock(name: str) -> property:
-    """A ``Condition`` binds its lock's methods when it is created. Look them up at each use."""
+    """A ``Condition`` binds its lock's methods when it is created. Look them up at each use.
+
+    It keeps the real ones for the time after the simulation, which a patched one would keep alive.
+    """
     fallback: Any = vars(threading.Condition).get(name)
 
     def read(condition: Any) -> Any:
         return getattr(condition._lock, name, None) or fallback.__get__(condition)
 
     def store(condition: Any, method: Any) -> None:
-        vars(condition)[name] = method
+        lock = getattr(method, "__self__", None)
+        real = _REAL_METHODS.get(type(lock), {}).get(name)
+        vars(condition)[name] = method if real is None else real.__get__(lock)
 
     return property(read, store)

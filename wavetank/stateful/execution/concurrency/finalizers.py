@@ -12,6 +12,9 @@ from wavetank.core.interception.patches import Patches
 from wavetank.stateful.execution.unwinding import Unwind
 from wavetank.stateful.runtime.callers import NotSimulated
 
+RUNS_PER_COLLECTION = 20
+"""The runs after which the next older generation is collected too. The last one survives that."""
+
 
 class _LateFinalizerFilter:
     """An ``unraisablehook`` that drops the errors of refused calls and connections."""
@@ -35,7 +38,10 @@ def silence_late_finalizers(patches_of_test: Patches) -> None:
 
 
 def finalize_young_objects() -> None:
-    """Collect the garbage that has arisen since the last collection, and ignore all errors."""
+    """Collect the garbage that has arisen since the last collection, and ignore all errors.
+
+    That postpones Python's own collection, so it must also free the earlier runs now and then.
+    """
     outer = sys.unraisablehook
 
     def pass_on_interrupts(ignored: sys.UnraisableHookArgs) -> None:
@@ -44,4 +50,4 @@ def finalize_young_objects() -> None:
 
     with Patches() as patches:
         patches.set(sys, unraisablehook=pass_on_interrupts)
-        gc.collect(0)
+        gc.collect(1 if gc.get_count()[1] >= RUNS_PER_COLLECTION else 0)

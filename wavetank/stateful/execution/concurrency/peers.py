@@ -48,6 +48,11 @@ class ClientEnd(BufferedConnection):
     def _run_server(self) -> None:
         __tracebackhide__ = True
         try:
+    def end(self) -> None:
+        """Let go of the run, since a pool of the client's may keep the connection for good."""
+        self.has_ended = True
+        del self._runtime, self._serve, self._task
+
             self._serve()
         finally:
             self.has_ended = True  # a client that is being ended is not woken

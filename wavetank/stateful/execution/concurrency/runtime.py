@@ -287,7 +287,7 @@ class Runtime(ExitStack):
         if self._rule_run.clients is not None:
             self._rule_run.clients.close()
         for connection in self._connections:
-            connection.has_ended = True
+            connection.end()
         for coroutine in self._coroutines:
             vars(coroutine.get_loop())["_exception_handler"] = lambda loop, context: None
         self._connections.clear()
