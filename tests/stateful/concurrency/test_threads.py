@@ -22,7 +22,7 @@ from tests.stateful.concurrency.machines import (
 )
 from wavetank.core.errors import BadInput
 from wavetank.core.interception.thread_state import real_thread_id
-from wavetank.stateful.execution.concurrency import blocking, scheduler
+from wavetank.stateful.execution.concurrency import blocking, real_workers
 from wavetank.stateful.pass_warnings import WeakPassWarning
 
 pytestmark = pytest.mark.slow
@@ -207,16 +207,32 @@ def test_a_pool_of_processes_answers_in_each_run():
 @pytest.mark.usefixtures("real_pool")
 def test_a_line_waits_only_once_for_real_threads_that_never_wake_it(monkeypatch):
     pauses = []
-    monkeypatch.setattr(scheduler, "real_sleep", pauses.append)
+    monkeypatch.setattr(real_workers, "real_sleep", pauses.append)
 
     def go(self):
         began = time.monotonic()
         for _ in range(3):
             threading.Event().wait(40)
-        return time.monotonic() - began
+        seconds.append(time.monotonic() - began)
 
-    assert [once(go), once(go)] == [120, 120]
-    assert tuple(pauses) == scheduler.REAL_WORKER_PAUSES
+    seconds = []
+    summary_of(go)
+    assert len(seconds) > 1
+    assert set(seconds) == {120}
+    assert tuple(pauses) == real_workers.PAUSES
+
+
+def test_a_wait_in_vain_takes_no_real_time_from_a_later_test(real_pool):
+    def reply_to(work):
+        replies = queue.Queue()
+        real_pool.submit(work, replies)
+        try:
+            return replies.get(timeout=10)
+        except queue.Empty:
+            return None
+
+    assert once(lambda self: reply_to(lambda replies: None)) is None
+    assert once(lambda self: reply_to(lambda replies: replies.put(slowly("a")))) == "a"
 
 
 @pytest.mark.usefixtures("real_pool")

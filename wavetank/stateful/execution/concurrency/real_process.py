@@ -55,7 +55,7 @@ def patch_process(runtime: Runtime) -> None:
         __tracebackhide__ = True
         refuse_with_servers(_STARTS_PROCESS, caller)
         if not is_importing(caller):
-            runtime.note_process()
+            runtime.real_workers.note_process()
 
     def refuse_in_task(function: str, caller: FrameType) -> None:
         __tracebackhide__ = True

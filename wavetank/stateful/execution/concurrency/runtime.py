@@ -11,7 +11,7 @@ from contextlib import ExitStack, suppress
 from functools import cached_property
 from math import inf
 from pathlib import Path
-from threading import Thread, active_count
+from threading import Thread
 from traceback import walk_tb
 from types import FrameType
 from typing import TYPE_CHECKING, Any, NoReturn, Self
@@ -28,6 +28,7 @@ from wavetank.stateful.execution.concurrency.guarded_network import GuardedNetwo
 from wavetank.stateful.execution.concurrency.origins import Origin
 from wavetank.stateful.execution.concurrency.peers import ClientEnd, Peer
 from wavetank.stateful.execution.concurrency.real_process import patch_process
+from wavetank.stateful.execution.concurrency.real_workers import RealWorkers, UnansweredLines
 from wavetank.stateful.execution.concurrency.swallowed import FailedAssertions
 from wavetank.stateful.execution.concurrency.tasks import Task, TaskKind
 from wavetank.stateful.execution.concurrency.thread_owners import (
@@ -62,7 +63,6 @@ class Runtime(ExitStack):
 
     - ``numbers``: counts the tasks and their calls by name, also across a kill.
     - ``stale_variables``: those of modules that have held a thread when it was ended.
-    - ``has_real_workers``: a thread is older than the procedure, or it has started a process.
     """
 
     shortest_poll = 0.0
@@ -73,7 +73,7 @@ class Runtime(ExitStack):
         self.network = GuardedNetwork(self, execution.allowed_addresses)
         self.numbers: Counter[str] = Counter()
         self.stale_variables: list[str] = []
-        self.has_real_workers = active_count() > 1
+        self.real_workers = RealWorkers(execution.test.state_of(UnansweredLines))
         self._execution = execution
         self._rule_run = rule_run
         self._real_thread = real_thread_id()
@@ -99,10 +99,6 @@ class Runtime(ExitStack):
     def note_work(self, cost: int) -> None:
         """Add to the estimate of what the libraries have computed."""
         self._rule_run.log.note_library_work(cost)
-
-    def note_process(self) -> None:
-        """Record that the procedure starts a process, which works in real time."""
-        self.has_real_workers = True
 
     # What is simulated.
 

@@ -23,7 +23,6 @@ from traceback import walk_stack
 from types import FrameType
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from wavetank.core.interception.clocks import real_sleep
 from wavetank.core.interception.thread_state import ThreadState
 from wavetank.core.traces.places import Injection, Interruption, Place, When
 from wavetank.model.evolve import evolve
@@ -58,12 +57,6 @@ if TYPE_CHECKING:
 
 MAX_POLLED_SECONDS = 600
 """For this long, a condition of the user's is evaluated each second, and not only after steps."""
-
-REAL_WORKER_PAUSES = (0.001, 0.01, 0.1, 0.4, 0.5)
-"""The real seconds in which a real thread or process may end a wait, before any time passes."""
-
-_lines_without_real_waker: set[SourceLine] = set()
-"""The user's lines at which a task has waited that long in vain. Each takes that time only once."""
 
 TIMEOUT_DELAY = 2**-10
 """A timeout that has expired in a pause fires this long after it, if the response has not come."""
@@ -373,7 +366,8 @@ class Scheduler:
     def _let_time_pass(self) -> None:
         """Take steps until a task can go on. End a run in which no client would ever finish."""
         __tracebackhide__ = True
-        if self._runtime.has_real_workers and self._is_woken_before_time_passes():
+        workers = self._runtime.real_workers
+        if workers.answer_in_time(self._unpaused(), self._wake_from_outside):
             return
         time = self._execution.time
         stop = self._next_stop()
@@ -385,7 +379,7 @@ class Scheduler:
             return
         limit = time.now + MAX_QUIET_SECONDS + self._longest_lease()
         has_woken = self._conditions() and time.step_until(self._has_one_woken, limit)
-        if not (has_woken or self._is_woken_by_real_worker()):
+        if not (has_woken or workers.answer(self._wake_from_outside)):
             raise deadlock_error(self._queue, self._runtime.stale_variables)
 
     def _longest_lease(self) -> int:
@@ -399,33 +393,8 @@ class Scheduler:
             self._stalls.note_progress(self._execution.time.now)
         return is_open
 
-    def _is_woken_before_time_passes(self) -> bool:
-        """Keep a simulated timeout from expiring while a real thread or process does the work."""
-        tasks = self._unpaused()
-        waits = {each: each.wait for each in tasks if each.wait and each.wait.is_local}
-        if any(each.condition is None for each in waits.values()):
-            return False  # a task that spins may have yet to hand over the work
-        senders = [each.sender for each in tasks]
-        lines = {
-            each.suspended_line()
-            for each in waits
-            if each.kind is not TaskKind.CONNECTION and each not in senders
-        }
-        if lines <= _lines_without_real_waker:
-            return False
-        if self._is_woken_by_real_worker():
-            return True
-        _lines_without_real_waker.update(lines)
-        return False
-
-    def _is_woken_by_real_worker(self) -> bool:
-        """A thread from before the procedure, or a process, may have what a task waits for."""
-        is_alone = not self._runtime.has_real_workers and len(sys._current_frames()) == 1
-        for seconds in REAL_WORKER_PAUSES:
-            self._wake_blocked(self._procedure)
-            if self._ready() or is_alone:
-                return bool(self._ready())
-            real_sleep(seconds)
+    def _wake_from_outside(self) -> bool:
+        """Return whether a task can go on, after what real threads and processes have done."""
         self._wake_blocked(self._procedure)
         return bool(self._ready())
 
