@@ -20,6 +20,7 @@ from wavetank.programs.libraries.kube_texts import (
     describe_response,
     describe_target,
 )
+from wavetank.programs.libraries.kube_uses import use_of
 from wavetank.programs.libraries.kube_watches import DroppedEvents, ServedWatch
 from wavetank.programs.serve.handler import (
     UNSUPPORTED_SUBRESOURCES,
@@ -35,7 +36,6 @@ from wavetank.stateful.clients.network import SLOW_FAILURE_SECONDS, events_get_t
 from wavetank.stateful.execution.concurrency.peers import Peer
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.pass_warnings import note_gap
-from wavetank.stateful.uses import ANY_READ, Use
 
 Answer: TypeAlias = Outcome[ServerResponse | WatchStream]
 
@@ -44,9 +44,6 @@ _INVALID_REQUEST_CODES = (400, 415, 422)
 
 _CONFLICT = 409
 _NOT_IMPLEMENTED = 501
-
-_RESOURCES_WITHOUT_PODS = ("", "configmaps", "leases", "secrets")
-"""The answers about these do not depend on the durations and placements of pods."""
 
 _DISCOVERY_PATH = re.compile(r"/(api|apis|openapi|version)(/|$)")
 """A request for such a document is no call. A client sends dozens, whose order does not matter.
@@ -76,8 +73,9 @@ class KubeServer:
         if (request := read_request(calls)) is None:
             return
         access = attributes_of(request)
-        self._note_use(access)
         backend = RunBackend(self._execution)
+        self._execution.needs_whole_cluster("sends requests with a library")
+        self._execution.uses.note(use_of(backend.plane, access, request.target.partition("?")[2]))
         is_document = _DISCOVERY_PATH.match(access.path) is not None
         if is_document:
             self._document_reads[access.path] += 1
@@ -107,15 +105,6 @@ class KubeServer:
                 peer.send(encode_response(response, keeps=False, is_head=request.method == "HEAD"))
             case None:
                 peer.reset()
-
-    def _note_use(self, access: AccessAttributes) -> None:
-        """Let the search vary what a request can depend on."""
-        execution = self._execution
-        execution.needs_whole_cluster("sends requests with a library")
-        if access.resource == "leases" and access.namespace in ("", "kube-system"):
-            execution.uses.note(ANY_READ)
-        elif access.resource not in _RESOURCES_WITHOUT_PODS:
-            execution.uses.note(Use.PODS)
 
     def _answer(
         self, calls: Calls, access: AccessAttributes, request: IncomingRequest, backend: RunBackend

@@ -73,10 +73,13 @@ def assumption_space(
     defaults: ClusterDefaults,
     uses: Uses,
     startups: Mapping[str, ObservedStartup] = FrozenMap(),
+    *,
+    has_address: bool = False,
 ) -> AssumptionSpace | None:
     """Return what a machine's runs may vary, or None if its cluster is not fixed and simulated.
 
     ``startups`` are those of a dump among its manifests, even if the runs do not start from it.
+    A test of a control plane, or of clients that read an address, often depends on no pod.
     """
     own = definitions_of(machine)
     cluster = cluster_config(config)
@@ -96,11 +99,13 @@ def assumption_space(
     if has_extensions or (not is_plain and own.has_assertions):
         uses.note_possible(Use.BOOTS)
     boots_hosts = not is_plain and Use.BOOTS in uses.allowed
+    tests_control_plane = cluster.control_plane or own.control_plane_claims
     if cluster.control_plane and defaults.varies_every_leader():
         leaders = LeaderSpace(cluster.control_plane)
-    elif not is_plain and (cluster.control_plane or own.control_plane_claims):
+    elif not is_plain and (tests_control_plane or has_address):
         relevance = Relevance(own, cluster, uses)
-        leaders = relevance.leader_space(loses_zones=may_lose_zone(options, model, config))
+        if tests_control_plane:
+            leaders = relevance.leader_space(loses_zones=may_lose_zone(options, model, config))
         if not relevance.has_pods and not _asks_to_vary(machine, options):
             vary = (LEADERS, BOOT)
     restrict = partial(restrictions.apply, model, warm_ups=warm_ups)

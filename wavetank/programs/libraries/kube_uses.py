@@ -1,0 +1,70 @@
+"""Decides what the answer to a library's request can depend on, so that the search varies that."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+
+from wavetank.manifests.inventory.workloads import representative_pod
+from wavetank.model.api.custom_resources import CustomResourceDefinition
+from wavetank.model.api.meta import KubeObject
+from wavetank.model.api.selectors import Requirement, matches_requirement
+from wavetank.model.api.untyped_fields import nested_object
+from wavetank.model.apiserver.options import parse_query
+from wavetank.model.apiserver.query_selectors import BadSelector, parse_label_selector
+from wavetank.model.apiserver.rbac import AccessAttributes
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.stateful.uses import ANY_READ, NO_USE, Use
+
+_RESOURCES_WITHOUT_PODS = ("", "configmaps", "leases", "secrets")
+"""No built-in component writes these because of a pod. Nor does one write a custom resource."""
+
+
+def use_of(plane: ControlPlane, access: AccessAttributes, query: str) -> Use:
+    """Return the parts of the cluster that a request with this query string uses."""
+    if access.resource == "leases" and access.namespace in ("", "kube-system"):
+        return ANY_READ
+    if access.resource == "pods" and access.verb in ("list", "watch"):
+        return NO_USE if _excludes_every_pod(plane, query) else Use.PODS
+    is_apart = access.resource in _RESOURCES_WITHOUT_PODS or _is_plain_custom(plane, access)
+    return NO_USE if is_apart and not _may_wait_for_dependents(plane, access) else Use.PODS
+
+
+def _is_plain_custom(plane: ControlPlane, access: AccessAttributes) -> bool:
+    """Return whether it is a custom resource that needs no pod of a conversion webhook."""
+    name = f"{access.resource.partition('/')[0]}.{access.group}"
+    definition = plane.object(CustomResourceDefinition.kind, name)
+    if definition is None:
+        return False
+    return nested_object(definition.spec.rest, "conversion").get("strategy") != "Webhook"
+
+
+def _may_wait_for_dependents(plane: ControlPlane, access: AccessAttributes) -> bool:
+    """A deletion in the foreground ends only after that of the pods which the object owns."""
+    is_deletion = access.verb in ("delete", "deletecollection")
+    return is_deletion and any(each.metadata.owner_references for each in _given_objects(plane))
+
+
+def _given_objects(plane: ControlPlane) -> tuple[KubeObject, ...]:
+    config = plane.config
+    return *config.objects, *config.edits, *(config.running or ())
+
+
+def _excludes_every_pod(plane: ControlPlane, query: str) -> bool:
+    """Return whether a query's label selector rules out all pods that the cluster can have.
+
+    The test's own code could add others, but that is a use of pods by itself.
+    """
+    if plane.config.patches or plane.config.requests:
+        return False
+    try:
+        selector = parse_label_selector(parse_query(query).get("labelSelector", ""))
+    except BadSelector:
+        return False
+    objects = (*_given_objects(plane), *plane.objects("Pod"))
+    pods = filter(None, map(representative_pod, objects))
+    return all(_contradicts(selector, each.metadata.labels) for each in pods)
+
+
+def _contradicts(selector: Iterable[Requirement], labels: Mapping[str, str]) -> bool:
+    """A label that a template lacks decides nothing, since its controller may add that."""
+    return any(each.key in labels and not matches_requirement(each, labels) for each in selector)
