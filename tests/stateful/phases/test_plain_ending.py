@@ -6,6 +6,7 @@ from tests.stateful.traffic_apps import app, manifest, write
 from tests.support.apart import run_pytest_in_fork
 from wavetank import Behaviour, SimulationFactory, key_of
 from wavetank.cli import main
+from wavetank.core.output.brief import briefly
 from wavetank.stateful import operations_finish, requests_succeed
 
 pytestmark = pytest.mark.slow
@@ -181,6 +182,30 @@ def test_a_final_deletion_can_be_the_step_under_test(factory, start):
     cluster.run_for(0)
     cluster.kubectl.delete("deployment/web")
     assert "has stopped" in failure_at_end(factory)
+
+
+@pytest.mark.parametrize("deleted", ["service/web", "deployment/web"])
+def test_an_outage_that_a_test_sees_after_its_own_deletion_violates_its_claim(start, deleted):
+    cluster = start(app())
+    cluster.claim(requests_succeed("web"))
+    with pytest.raises(AssertionError, match="requests to web fail"):
+        cluster.kubectl.delete(deleted)
+        cluster.run_for(60)
+
+
+@pytest.mark.parametrize("within", [None, 10])
+def test_the_summary_does_not_say_that_a_caught_claim_held(factory, start, within):
+    cluster = start(app())
+    cluster.claim(requests_succeed("web", within=within))
+    with pytest.raises(AssertionError, match="requests to web fail"):
+        cluster.inject("crash_node", node_of_web(cluster))
+        cluster.run_for(30)
+    assert not failure_at_end(factory)
+    (summary,) = factory.describe()
+    (brief,) = briefly([summary])
+    assert "in one run, it caught a failed claim or invariant under crash_node" in brief
+    assert "its checks" not in brief
+    assert "; it caught a failed claim or invariant" in summary
 
 
 PROJECT = """

@@ -20,10 +20,10 @@ from wavetank.stateful.options.placement_questions import (
 )
 from wavetank.stateful.passes.autoscaler_metrics import describe_missing_metrics
 from wavetank.stateful.passes.pass_summary import (
+    describe_disturbances,
     describe_ended_checks,
     describe_ignored,
     describe_skipped_invariants,
-    describe_verdict,
     summarize,
 )
 from wavetank.stateful.passes.statistics import totals_of_run
@@ -67,7 +67,11 @@ def describe_plain_run(test: str, machine: ModelMachine[Any]) -> str:
         if granted := assumed_to_exist(cluster):
             notes.append(f"assumed to exist: {format_names(granted)}")
     facts += (labelled("assumed", totals.defaults), *notes)
-    brief = summarize(f"{test}: in one run, {describe_verdict(totals, 'its checks')}", facts)
+    verdict = "its checks held"
+    if machine._wavetank.has_failed_check:
+        verdict = "it caught a failed claim or invariant"
+        notes.insert(0, verdict)
+    brief = summarize(f"{test}: in one run, {verdict} {describe_disturbances(totals)}", facts)
     assumed += totals.defaults
     line = f"{test} ({run.model.name}): 1 run, {steps}; assumed {', '.join(assumed)}"
     return with_brief("; ".join((line, *notes)), "\n".join(brief))

@@ -42,8 +42,7 @@ class LateFailure:
 
 def decide_claims(execution: Execution[Any], *, explains: bool) -> LateFailure | None:
     """Return the first failure. With ``explains``, it has only the assumptions that it needs."""
-    has_expected_failure = execution.own_invariants.has_failed or execution.run.findings
-    if execution.journal is None or has_expected_failure or not _has_open_checks(execution):
+    if execution.journal is None or execution.has_failed_check or not _has_open_checks(execution):
         return None
     ending = _play_on_from_last_step(execution.journal)
     if isinstance(ending, LateFailure):
