@@ -78,7 +78,8 @@ def _separate_kubernetes_clients(timeline: Timeline, names: dict[int, str]) -> N
         text = step.text
         if name := names.get(number):
             client = _lane_titled(timeline, name)
-            text = re.sub("^a (user|client)", name.replace("\\", r"\\"), text)
+            sender = re.escape(getattr(step.action, "client", "a client"))  # a library's User-Agent
+            text = re.sub(f"^(a user|a client|{sender})", name.replace("\\", r"\\"), text)
         small = (evolve(s, events=tuple(moved(e, client) for e in s.events)) for s in step.small)
         timeline.steps[number] = evolve(step, text=text, small=tuple(small))
 

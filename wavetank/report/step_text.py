@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Container, Iterator, Sequence
 from itertools import groupby
 from typing import Any, TypeVar
 
 from wavetank.core.output.brief import detail
 from wavetank.core.runs.recovery import RecoveryResult
-from wavetank.core.traces.trace import Trace
+from wavetank.core.traces.trace import CONCURRENT_CLIENT_SUFFIX, Trace
 from wavetank.invariants.plurals import format_count
 
 T = TypeVar("T")
@@ -57,6 +58,11 @@ def omit_rows(rows: Sequence[T], hidden: Container[int], prefix: str = "") -> It
             yield f"{prefix}{len(group):,} lines omitted"
         else:
             yield from group
+
+
+def shorten_task_names(line: str) -> str:
+    """Keep ``of concurrently`` only where it tells a client from the test's own of that number."""
+    return re.sub(rf"(the procedure|\d of client \d+){CONCURRENT_CLIENT_SUFFIX}", r"\1", line)
 
 
 def truncate_line(line: str) -> str:

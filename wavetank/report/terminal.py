@@ -50,6 +50,7 @@ from wavetank.report.model_views import scene_for_model
 from wavetank.report.step_text import (
     describe_recovery_phase,
     format_rule_calls,
+    shorten_task_names,
     truncate_line,
 )
 
@@ -305,6 +306,7 @@ def _format_all_steps(
             lines.append(f"  then recovery without faults: {describe_recovery_phase(recovery)}")
             lines.extend(format_loop(recovery) if with_loop or trace.loop else ())
     small_actions = [action for step in steps for action, _ in step.small]
+    lines = [shorten_task_names(each) for each in lines]
     return lines + format_rule_calls(trace, len(trace.actions)), small_actions
 
 

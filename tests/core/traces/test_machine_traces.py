@@ -175,7 +175,7 @@ def test_a_trace_passes_after_a_fix_but_not_if_it_tests_nothing(tmp_path, waveta
     run_pytest_in_fork(tmp_path, "traces").assert_outcomes(passed=1)
     for command in ("replay", "show"):
         done = wavetank(command, trace, "--with", "test_app.py")
-        assert done.returncode == 0 and "holds now" in done.stdout.splitlines()[-1]
+        assert done.returncode == 0 and done.stdout.splitlines()[-1].count("holds now") == 1
 
 
 def test_replay_reports_if_only_some_disturbances_take_effect(tmp_path):

@@ -19,6 +19,7 @@ from tests.programs.libraries.machines import Etcd, encoded, request
 from tests.stateful.concurrency import machines
 from tests.stateful.concurrency.machines import brief, failure_of, interruptions, summary_of
 from wavetank.core.errors import BadInput
+from wavetank.report.terminal import format_steps
 
 pytestmark = pytest.mark.slow
 
@@ -62,6 +63,17 @@ def test_its_lock_excludes_unless_a_pause_outlasts_the_lease():
     with pytest.raises((AssertionError, etcd3gw.exceptions.Etcd3Exception)) as caught:
         summary_of(two_deposits(after_acquiring), Etcd)
     assert "which outlasts lease" in brief(caught.value.wavetank_trace, "Cause")
+
+
+def test_the_steps_of_a_replay_name_a_connection_by_its_owner():
+    def go(self):
+        self.put("a", "1")
+        self.concurrently(partial(self.put, "a", "2"), pause=0)
+        assert self.value("a") == "1"
+
+    steps = "\n".join(format_steps(failure_of(go, Etcd)))
+    assert " of the procedure sends request" in steps
+    assert "connection 1 of client 1 sends request" in steps
 
 
 def two_jobs(seconds):

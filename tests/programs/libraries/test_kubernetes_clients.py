@@ -17,6 +17,8 @@ from tests.stateful.concurrency.machines import (
     summary_of,
 )
 from wavetank.core.traces.trace_file import dump_trace, load_trace
+from wavetank.report.focus import EventRanker
+from wavetank.report.folded_steps import format_folded_steps
 
 pytestmark = pytest.mark.slow
 
@@ -67,6 +69,13 @@ def test_a_patch_without_a_version_loses_an_update_and_its_trace_passes_once_rep
     line = add_by_patch.__code__.co_firstlineno + 3
     patch = 'api.patch(configmaps/a, {"data": {"n": "1"}}) -> 200, resourceVersion'
     assert f"client 2 (add_by_patch), line {line}  {patch}" in brief(trace, "Calls")
+
+
+def test_the_steps_of_a_replay_name_the_clients_as_the_report_does():
+    focus = EventRanker.of(failure_of(counting(add_by_patch), Kube))
+    steps = "\n".join(line for line, _ in format_folded_steps(focus))
+    assert "client 2 (add_by_patch) sends PATCH /api/v1/" in steps
+    assert "OpenAPI-Generator" not in steps
 
 
 def test_a_replace_that_retries_a_conflict_loses_none():
