@@ -28,6 +28,7 @@ class Create:
     """A POST that creates ``obj``.
 
     If the name is empty and ``generate_name`` is set, the server generates the name.
+    A namespaced object needs a namespace, which ``ObjectMeta(name)`` sets to ``default``.
     """
 
     obj: Any

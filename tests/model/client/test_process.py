@@ -8,7 +8,10 @@ import pytest
 from attrs import evolve, frozen
 
 from wavetank.model.api.config import ConfigMap
+from wavetank.model.api.custom_resources import CustomKind
 from wavetank.model.api.meta import ObjectMeta
+from wavetank.model.api.namespace import Namespace
+from wavetank.model.api.object_codec import decode_object
 from wavetank.model.apiserver.requests import Create, Get, Response
 from wavetank.model.client.controller import Controller, controller
 from wavetank.model.client.effects import (
@@ -249,6 +252,40 @@ def test_processes_with_the_same_history_are_equal():
 def test_invalid_program_raises_no_program(function: Any, said: str):
     with pytest.raises(NoProgram, match=said):
         reconcile_once(controller_running(function))
+
+
+def create_config_map_in_no_namespace(view, key):
+    yield Create(
+        decode_object({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a"}})
+    )
+
+
+def create_namespace(view, key):
+    yield Create(Namespace(ObjectMeta("shop", "")))
+
+
+def create_cluster_scoped_resource(view, key):
+    yield Create(CustomKind("example.com/v1", "Region").new("north", namespace=""))
+
+
+def create_config_map_in_default_namespace(view, key):
+    yield Create(ConfigMap(ObjectMeta("a")))
+
+
+def test_creating_a_namespaced_object_without_a_namespace_is_refused():
+    with pytest.raises(
+        NoProgram, match=r"test_process\.py:\d+: creates a ConfigMap without a name"
+    ):
+        reconcile_once(controller_running(create_config_map_in_no_namespace))
+
+
+@pytest.mark.parametrize(
+    "function",
+    [create_namespace, create_cluster_scoped_resource, create_config_map_in_default_namespace],
+)
+def test_other_creations_that_name_no_namespace_are_sent(function):
+    (asked,) = observations_of(reconcile_once(controller_running(function)), Asked)
+    assert isinstance(asked.request, Create)
 
 
 def test_custom_controller_is_a_single_function():
