@@ -78,7 +78,7 @@ def _patch_lock(patches: Patches, threads: Threads) -> None:
 
 def _patch_reentrant_lock(patches: Patches, threads: Threads) -> None:
     holds: WeakKeyDictionary[RLock, _Hold] = WeakKeyDictionary()
-    real = _REAL_METHODS[RLock]
+    real = dict(vars(RLock))
 
     def is_held_by_other(lock: RLock) -> bool:
         return lock in holds and holds[lock].thread != threads.current_thread()
