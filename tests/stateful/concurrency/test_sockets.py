@@ -31,7 +31,7 @@ from tests.stateful.concurrency.machines import (
 )
 from wavetank import KubeConfig
 from wavetank.core.errors import BadInput
-from wavetank.stateful.execution.concurrency import runtime
+from wavetank.stateful.execution.concurrency import peers, runtime
 from wavetank.stateful.user_code.call_sites import CallName
 
 pytestmark = pytest.mark.slow
@@ -192,7 +192,11 @@ def test_the_finalizers_of_an_ended_client_send_nothing(reserved):
     gc.collect()
 
 
-def test_a_librarys_work_shortens_the_search(reserved, monkeypatch):
+@pytest.mark.parametrize(
+    ("module", "name", "high"),
+    [(runtime, "CONNECTION_COST", 20_000), (peers, "BYTES_PER_STEP", 0.0001)],
+)
+def test_a_librarys_work_shortens_the_search(reserved, monkeypatch, module, name, high):
     def runs_at(cost):
         runs = []
 
@@ -200,11 +204,11 @@ def test_a_librarys_work_shortens_the_search(reserved, monkeypatch):
             runs.append(serve_register(self, reserved))
             self.concurrently(partial(add, reserved), partial(add, reserved), pause=0)
 
-        monkeypatch.setattr(runtime, "CONNECTION_COST", cost)
+        monkeypatch.setattr(module, name, cost)
         summary_of(go)
         return len(runs)
 
-    assert runs_at(20_000) < runs_at(1) / 2
+    assert runs_at(high) < runs_at(1) / 2
 
 
 def test_event_loops_take_simulated_time():

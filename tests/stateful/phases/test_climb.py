@@ -23,6 +23,7 @@ from wavetank.stateful import (
     within_seconds,
     writes_succeed,
 )
+from wavetank.stateful.phases.timeline_target import MachineTimelineTarget
 
 pytestmark = pytest.mark.usefixtures("whole_search")
 
@@ -94,6 +95,20 @@ def test_a_higher_step_limit_does_not_lengthen_a_climb_that_nears_no_deadline(ap
         return run_test(serving(app(deployment()), 0, 60, **options))
 
     assert summary(20_000) == summary(80_000)
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("only_climb")
+def test_the_work_of_client_libraries_shortens_a_climb(app, monkeypatch):
+    def runs_at(work):
+        asked = []
+        library_work = property(lambda target: asked.append(target) or work)
+        monkeypatch.setattr(MachineTimelineTarget, "library_work", library_work)
+        options = {"user_operations": ["delete_pod"], "max_user_operations": 3}
+        run_test(serving(app(deployment()), 0, 60, **options))
+        return len(asked)
+
+    assert 0 < runs_at(2_000) < runs_at(0) / 2
 
 
 @pytest.mark.slow

@@ -189,7 +189,7 @@ class ClimbSearch:
         try:
             self._player.play(subject, parent, played)
         finally:
-            self._left -= small_steps_checked() - steps
+            self._left -= small_steps_checked() - steps + subject.library_work
             self._left -= REPLAYED_STEP_COST * (1 + len(subject.run.actions) - actions)
 
     def _record(self, recipe: Recipe, played: Measured) -> Measured | None:

@@ -16,6 +16,9 @@ if TYPE_CHECKING:
 
 _TLS_HANDSHAKE = b"\x16\x03"
 
+BYTES_PER_STEP = 250
+"""The bytes that a server encodes, and a library decodes, in the time of a small step of etcd."""
+
 
 class ClientEnd(BufferedConnection):
     """The client's end. Its first bytes start a task that runs ``serve`` with the other end."""
@@ -45,14 +48,14 @@ class ClientEnd(BufferedConnection):
         """Close the connection."""
         self.is_closed = True
 
-    def _run_server(self) -> None:
-        __tracebackhide__ = True
-        try:
     def end(self) -> None:
         """Let go of the run, since a pool of the client's may keep the connection for good."""
         self.has_ended = True
         del self._runtime, self._serve, self._task
 
+    def _run_server(self) -> None:
+        __tracebackhide__ = True
+        try:
             self._serve()
         finally:
             self.has_ended = True  # a client that is being ended is not woken
@@ -87,6 +90,7 @@ class Peer:
     def send(self, data: bytes) -> None:
         """Send bytes, which arrive at once."""
         if not (self.is_closed or self._client.has_ended):
+            self._runtime.note_work(len(data) // BYTES_PER_STEP)
             self._client.deliver(data)
 
     def reset(self) -> None:
