@@ -13,8 +13,9 @@ from wavetank.core.output.brief import briefly
 from wavetank.core.output.status_line import showing_test_progress
 from wavetank.core.traces.places import DELAY_EVENTS, Injection, Interruption, Place, When
 from wavetank.engine.inside_summary import InsideCoverage, Progress
-from wavetank.search.timelines.inside_rules import LineEvent
-from wavetank.search.timelines.search import TimelineSearch
+from wavetank.search.assumptions.assumptions import LUCKIEST
+from wavetank.search.timelines.inside_rules import LineEvent, Tier
+from wavetank.search.timelines.search import SearchStage, TimelineSearch
 from wavetank.stateful import RunbookMachine, WeakPassWarning, procedure, writes_succeed
 from wavetank.stateful.execution.injection_order import Candidates, grouped
 from wavetank.stateful.passes.inside_summary import describe_inside_rules
@@ -81,6 +82,37 @@ def test_lines_come_first_and_then_the_roles_in_three_iterations(pool, injection
     assert hit_at("n9") >= {"n9", "new-n9", "n1", "new-n1"}
     assert len(hit_at("n9")) < len(NODES)
     assert not hit_at("n3")
+
+
+@slow
+def test_early_repairs_come_before_the_sample_under_other_durations(app, no_margins, monkeypatch):
+    class Scale(app(deployment(replicas=1), *map(node, NODES[:3]))):
+        faults = {"crash_node": 1}
+        vary = ["durations"]
+        check_model = False
+        max_disturbances = 1
+
+        @procedure
+        def scale(self):
+            for _ in range(4):
+                self.kubectl.scale("web", 1)
+                self.run_for(1)
+            assert self.state.get("Deployment", "web")
+
+    played = []
+    play = TimelineSearch._play
+
+    def record(search, task, target):
+        tier = task.group.tier if task.group else None
+        played.append((search.timeline.assumptions == LUCKIEST, task.stage, tier))
+        play(search, task, target)
+
+    monkeypatch.setattr(TimelineSearch, "_play", record)
+    monkeypatch.setattr("wavetank.stateful.phases.timelines.LASTING_FAULT_REPAIR_SHARE", 0.002)
+    run_test(Scale)
+    first_repair = played.index((True, SearchStage.REPAIRS, None))
+    assert (False, SearchStage.INSIDE, Tier.LINE) not in played[first_repair:]
+    assert played.index((False, SearchStage.INSIDE, Tier.SAMPLE)) > first_repair
 
 
 @slow
