@@ -198,6 +198,28 @@ class Machine(RunbookMachine):
     return with_test("RunbookMachine, procedure", source)
 
 
+def library_with_fault(size):
+    source = f"""
+import time
+
+from kubernetes import client
+
+
+class Machine(RunbookMachine):
+    faults = {{"crash_node": 1}}
+
+    @procedure
+    def heartbeats(self):
+        api = client.CoreV1Api(client.ApiClient(client.Configuration(host=self.api_url)))
+        api.create_namespaced_config_map("default", {{"metadata": {{"name": "beats"}}}})
+        for number in map(str, range({5 * size})):
+            api.patch_namespaced_config_map("beats", "default", {{"data": {{"n": number}}}})
+            time.sleep(5)
+            assert api.read_namespaced_config_map("beats", "default").data["n"] == number
+"""
+    return with_test("RunbookMachine, procedure", source)
+
+
 def sites(size):
     replicas = {"type": "integer", "minimum": 1, "maximum": 9}
     spec = {"type": "object", "required": ["replicas"], "properties": {"replicas": replicas}}
@@ -284,6 +306,7 @@ FEATURES = {
         partial(own_controller, is_correct=True, claims=OWN_INVARIANT)
     ),
     "client-library": Feature(client_library),
+    "library-with-fault": Feature(library_with_fault),
     "long-lease": Feature(long_lease),
     "api-client": Feature(api_client),
     "bit-flip": Feature(bit_flip, exit_code=1),
