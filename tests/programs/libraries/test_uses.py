@@ -84,6 +84,7 @@ def test_a_request_that_cannot_see_pods_has_the_shortest_durations(path):
         f"{PODS}?labelSelector=job-name%3Dlater",
         f"{PODS}?fieldSelector=status.phase%3DPending",
         "/apis/apps/v1/namespaces/default/deployments",
+        "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases",
     ],
 )
 def test_durations_are_varied_if_a_request_can_see_pods(path):
@@ -104,19 +105,21 @@ def test_a_custom_resource_depends_on_pods_only_through_a_conversion_webhook(tmp
     assert is_varied(with_manifests(tmp_path, SITE_KIND | {"spec": spec}, BACKUP), "GET", SITES)
 
 
-def test_a_deletion_depends_on_pods_if_the_cluster_has_dependents():
-    class Owners(Kube):
-        owner = OwnerReference(api_version="v1", kind="ConfigMap", name="a", uid="1")
-        config = KubeConfig(
-            objects=(
-                *KubeConfig().objects,
-                ConfigMap(ObjectMeta("a", uid="1")),
-                ConfigMap(ObjectMeta("b", owner_references=(owner,))),
-            )
-        )
+OWNER = OwnerReference(api_version="v1", kind="ConfigMap", name="a", uid="1")
+OWNED = ConfigMap(ObjectMeta("a", uid="1")), ConfigMap(ObjectMeta("b", owner_references=(OWNER,)))
 
-    assert not is_varied(Kube, "DELETE", f"{CONFIG_MAPS}/a")
-    assert is_varied(Owners, "DELETE", f"{CONFIG_MAPS}/a")
+
+@pytest.mark.parametrize(
+    "options",
+    [
+        {"config": KubeConfig(objects=(*KubeConfig().objects, *OWNED))},
+        {"config": KubeConfig(extra_controllers=("database-operator",))},
+        {"margins": True},
+    ],
+    ids=["owners", "operator", "margins"],
+)
+def test_some_options_tie_every_request_to_pods(options):
+    assert is_varied(type("Tied", (Kube,), options), "GET", CONFIG_MAPS)
 
 
 def test_an_invariant_has_the_durations_varied():

@@ -6,7 +6,7 @@ import signal
 import subprocess
 import threading
 import time
-from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
+from concurrent.futures import Future, ProcessPoolExecutor, ThreadPoolExecutor
 from functools import partial
 
 import pytest
@@ -220,6 +220,19 @@ def test_a_line_waits_only_once_for_real_threads_that_never_wake_it(monkeypatch)
     assert len(seconds) > 1
     assert set(seconds) == {120}
     assert tuple(pauses) == real_workers.PAUSES
+
+
+def test_a_real_thread_can_wait_on_a_future_of_the_procedure_beyond_its_end(real_pool):
+    def go(self):
+        stop = Future()
+        job = real_pool.submit(stop.result, 30)
+        while not stop._condition._waiters:
+            real_workers.real_sleep(0.001)
+        return stop, job
+
+    stop, job = once(go)
+    stop.set_result("done")
+    assert job.result(30) == "done"
 
 
 def test_a_wait_in_vain_takes_no_real_time_from_a_later_test(real_pool):

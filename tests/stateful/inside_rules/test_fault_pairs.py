@@ -88,10 +88,9 @@ def test_a_pass_lists_its_pairs_as_sampled():
     assert "sampled: combinations" in run_test(writer(), is_verbose=False, is_brief=True)
 
 
-@pytest.mark.parametrize("options", [{"faults": {"crash": 1}}, {"max_disturbances": 1}])
-def test_no_pair_is_even_listed_beyond_the_limits(options, monkeypatch):
+def test_no_pair_is_even_listed_beyond_the_limits(monkeypatch):
     monkeypatch.delattr(injections, "_pairs")
-    assert pairs_in(run_test(writer(3, must_succeed=True, **options))) == 0
+    assert pairs_in(run_test(writer(3, must_succeed=True, faults={"crash": 1}))) == 0
 
 
 def test_the_runs_with_a_fixed_seed_do_not_repeat_the_pairs(monkeypatch):

@@ -106,16 +106,14 @@ def _patch_reentrant_lock(patches: Patches, threads: Threads) -> None:
     def is_owned(lock: RLock) -> bool:
         return real["_is_owned"](lock) and not is_held_by_other(lock)
 
-    def release_save(lock: RLock) -> int:
-        depth = 0
-        while is_owned(lock):
-            release(lock)
-            depth += 1
-        return depth
+    def release_save(lock: RLock) -> object:
+        """A real thread may restore the result only after the simulation has ended."""
+        holds.pop(lock, None)
+        return real["_release_save"](lock)
 
-    def acquire_restore(lock: RLock, saved: int | tuple[int, int]) -> None:
+    def acquire_restore(lock: RLock, saved: tuple[int, int]) -> None:
         __tracebackhide__ = True
-        for _ in range(saved if isinstance(saved, int) else saved[0]):
+        for _ in range(saved[0]):
             acquire(lock)
 
     def reset_after_fork(lock: RLock) -> None:

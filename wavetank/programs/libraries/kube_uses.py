@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 
 from wavetank.manifests.inventory.workloads import representative_pod
+from wavetank.model.api.coordination import NODE_LEASE_NAMESPACE
 from wavetank.model.api.custom_resources import CustomResourceDefinition
 from wavetank.model.api.meta import KubeObject
 from wavetank.model.api.selectors import Requirement, matches_requirement
@@ -13,20 +14,33 @@ from wavetank.model.apiserver.options import parse_query
 from wavetank.model.apiserver.query_selectors import BadSelector, parse_label_selector
 from wavetank.model.apiserver.rbac import AccessAttributes
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.controllers.database_operator import DATABASE_OPERATOR
 from wavetank.stateful.uses import ANY_READ, NO_USE, Use
 
 _RESOURCES_WITHOUT_PODS = ("", "configmaps", "leases", "secrets")
-"""No built-in component writes these because of a pod. Nor does one write a custom resource."""
+"""No controller of Kubernetes writes these, or a custom resource, because of a pod."""
+
+_NAMESPACES_OF_BUILT_IN_LEASES = ("", "kube-system", NODE_LEASE_NAMESPACE)
 
 
 def use_of(plane: ControlPlane, access: AccessAttributes, query: str) -> Use:
     """Return the parts of the cluster that a request with this query string uses."""
-    if access.resource == "leases" and access.namespace in ("", "kube-system"):
+    if access.resource == "leases" and access.namespace in _NAMESPACES_OF_BUILT_IN_LEASES:
         return ANY_READ
+    if _may_link_any_objects(plane):
+        return Use.PODS
     if access.resource == "pods" and access.verb in ("list", "watch"):
         return NO_USE if _excludes_every_pod(plane, query) else Use.PODS
     is_apart = access.resource in _RESOURCES_WITHOUT_PODS or _is_plain_custom(plane, access)
-    return NO_USE if is_apart and not _may_wait_for_dependents(plane, access) else Use.PODS
+    return NO_USE if is_apart else Use.PODS
+
+
+def _may_link_any_objects(plane: ControlPlane) -> bool:
+    """Given owners, the example operator and users' requests can each tie an object to a pod."""
+    config = plane.config
+    has_owners = any(each.metadata.owner_references for each in _given_objects(plane))
+    has_operator = DATABASE_OPERATOR.name in (*config.controllers, *config.extra_controllers)
+    return has_owners or has_operator or bool(config.patches or config.requests)
 
 
 def _is_plain_custom(plane: ControlPlane, access: AccessAttributes) -> bool:
@@ -36,12 +50,6 @@ def _is_plain_custom(plane: ControlPlane, access: AccessAttributes) -> bool:
     if definition is None:
         return False
     return nested_object(definition.spec.rest, "conversion").get("strategy") != "Webhook"
-
-
-def _may_wait_for_dependents(plane: ControlPlane, access: AccessAttributes) -> bool:
-    """A deletion in the foreground ends only after that of the pods which the object owns."""
-    is_deletion = access.verb in ("delete", "deletecollection")
-    return is_deletion and any(each.metadata.owner_references for each in _given_objects(plane))
 
 
 def _given_objects(plane: ControlPlane) -> tuple[KubeObject, ...]:
@@ -54,8 +62,6 @@ def _excludes_every_pod(plane: ControlPlane, query: str) -> bool:
 
     The test's own code could add others, but that is a use of pods by itself.
     """
-    if plane.config.patches or plane.config.requests:
-        return False
     try:
         selector = parse_label_selector(parse_query(query).get("labelSelector", ""))
     except BadSelector:

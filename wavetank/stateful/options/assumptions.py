@@ -96,6 +96,8 @@ def assumption_space(
     has_extensions = not is_plain and _has_extensions(options, model, config)
     if has_extensions:
         uses.expect(ANY_READ)
+    if options.margins and own.has_assertions:  # it measures the outages of Services
+        uses.expect(Use.PODS)
     if has_extensions or (not is_plain and own.has_assertions):
         uses.note_possible(Use.BOOTS)
     boots_hosts = not is_plain and Use.BOOTS in uses.allowed
