@@ -15,6 +15,7 @@ import sys
 import threading
 import time
 import urllib.request
+import weakref
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 
@@ -190,6 +191,21 @@ def test_the_finalizers_of_an_ended_client_send_nothing(reserved):
 
     summary_of(go)
     gc.collect()
+
+
+@pytest.mark.filterwarnings("error")
+def test_a_socket_that_a_run_leaves_open_is_freed_without_a_warning(reserved):
+    def go(self):
+        serve_register(self, reserved)
+        self.connection = socket.create_connection(reserved)
+        sockets.add(self.connection)
+        add(reserved)
+        self.increment()
+
+    sockets = weakref.WeakSet()
+    summary_of(go)
+    gc.collect()
+    assert len(sockets) <= 1
 
 
 @pytest.mark.parametrize(

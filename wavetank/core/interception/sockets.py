@@ -40,8 +40,19 @@ _connections: WeakKeyDictionary[socket.socket, BufferedConnection] = WeakKeyDict
 _by_descriptor: WeakValueDictionary[int, socket.socket] = WeakValueDictionary()
 
 
+class _SimulatedSocket(socket.socket):
+    """It closes without a ``ResourceWarning``, as the sockets of a process do when that ends."""
+
+    __slots__ = ()
+
+    def __del__(self) -> None:
+        socket.SocketType.close(self)
+
+
 def attach(sock: socket.socket, connection: BufferedConnection) -> None:
     """Give a socket a simulated connection."""
+    if type(sock) is socket.socket:
+        sock.__class__ = _SimulatedSocket
     _connections[sock] = connection
     _by_descriptor[sock.fileno()] = sock
 
