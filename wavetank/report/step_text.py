@@ -61,7 +61,7 @@ def omit_rows(rows: Sequence[T], hidden: Container[int], prefix: str = "") -> It
 
 
 def shorten_task_names(line: str) -> str:
-    """Keep ``of concurrently`` only where it tells a client from the test's own of that number."""
+    """Remove ``of concurrently``, except after a client, whose number alone is ambiguous."""
     return re.sub(rf"(the procedure|\d of client \d+){CONCURRENT_CLIENT_SUFFIX}", r"\1", line)
 
 
