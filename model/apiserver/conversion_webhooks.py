@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from wavetank.model.api.custom_resources import CustomResource, CustomResourceDefinition
 from wavetank.model.api.kinds import store_key
-from wavetank.model.api.untyped_fields import nested_object, string_field
+from wavetank.model.api.untyped_fields import nested_object
 from wavetank.model.apiserver.admission.config import Admission
 from wavetank.model.apiserver.admission.lifecycle import cached_crd_of
 from wavetank.model.apiserver.admission.recorded_replies import RecordedReplies
@@ -21,7 +21,7 @@ from wavetank.model.apiserver.admission.simulated_webhooks import (
     webhook_from_annotations,
 )
 from wavetank.model.apiserver.admission.webhook_requests import call_failure_message, webhook_url
-from wavetank.model.apiserver.custom_resources import storage_version_of
+from wavetank.model.apiserver.custom_resources import converts_by_webhook, storage_version_of
 from wavetank.model.apiserver.effects import Subroutine, etcd_get
 from wavetank.model.apiserver.listing import ListResult, fetch_list
 from wavetank.model.apiserver.options import ListOptions
@@ -66,17 +66,14 @@ def conversion_error(
     definition: CustomResourceDefinition, version: str, admission: Admission
 ) -> str | None:
     """Return the reason why objects cannot be converted to this version, or None if they can."""
-    conversion = nested_object(definition.spec.rest, "conversion")
-    if (
-        version == storage_version_of(definition)
-        or string_field(conversion, "strategy") != "Webhook"
-    ):
+    if version == storage_version_of(definition) or not converts_by_webhook(definition):
         return None
     annotated = webhook_from_annotations(definition.metadata.annotations, "conversion")
     webhook = annotated or admission.webhooks.get(definition.metadata.name, admission.others)
     result = webhook.answer(FrozenMap())
     if isinstance(result, NoResponse):
         if result.after is None or result.after >= _WEBHOOK_TIMEOUT_SECONDS:
+            conversion = nested_object(definition.spec.rest, "conversion")
             address = webhook_url(nested_object(conversion, "webhook"))
             url = f"{address}?timeout={_WEBHOOK_TIMEOUT_SECONDS}s"
             return f'Post "{url}": {call_failure_message(result)}'

@@ -31,7 +31,7 @@ from wavetank.model.api.structural.value_validation import (
     CEL_BLOCKING_REASONS,
     validate_against_schema,
 )
-from wavetank.model.api.untyped_fields import nested_object
+from wavetank.model.api.untyped_fields import nested_object, string_field
 from wavetank.model.apiserver.effects import ListFromCache, Subroutine
 from wavetank.model.apiserver.handler_options import HandlerOptions
 from wavetank.model.evolve import evolve
@@ -77,6 +77,11 @@ def custom_kind_in(definitions: Iterable[CustomResourceDefinition], kind: str) -
             ):
                 match = kind_info
     return match
+
+
+def converts_by_webhook(definition: CustomResourceDefinition) -> bool:
+    """Return whether a webhook, real or simulated, converts between the versions of a CRD."""
+    return string_field(nested_object(definition.spec.rest, "conversion"), "strategy") == "Webhook"
 
 
 def storage_version_of(definition: CustomResourceDefinition) -> str:

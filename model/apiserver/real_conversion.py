@@ -19,7 +19,7 @@ from wavetank.model.api.kind import Kind
 from wavetank.model.api.kinds import kinds_from_crd, store_key_of
 from wavetank.model.api.object_codec import decode_object, encode_object
 from wavetank.model.api.structural.schema import build_structural_schema
-from wavetank.model.api.untyped_fields import nested_object, string_field
+from wavetank.model.api.untyped_fields import nested_object
 from wavetank.model.apiserver.admission.recorded_replies import (
     CONVERT,
     PendingWebhookCall,
@@ -28,7 +28,11 @@ from wavetank.model.apiserver.admission.recorded_replies import (
 )
 from wavetank.model.apiserver.admission.simulated_webhooks import webhook_from_annotations
 from wavetank.model.apiserver.body_decoding import Unreadable
-from wavetank.model.apiserver.custom_resources import prune_and_default_resource, storage_version_of
+from wavetank.model.apiserver.custom_resources import (
+    converts_by_webhook,
+    prune_and_default_resource,
+    storage_version_of,
+)
 from wavetank.model.apiserver.effects import Subroutine
 from wavetank.model.apiserver.watch_cache import CachedObject, WatchCache
 from wavetank.model.etcd.requests import Put, RangeReply, Txn, TxnReply
@@ -38,8 +42,7 @@ from wavetank.model.frozen_map import FrozenMap
 
 def has_real_conversion_webhook(definition: CustomResourceDefinition) -> bool:
     """Return whether the CRD converts by a webhook whose behaviour no annotation simulates."""
-    strategy = string_field(nested_object(definition.spec.rest, "conversion"), "strategy")
-    return strategy == "Webhook" and not webhook_from_annotations(
+    return converts_by_webhook(definition) and not webhook_from_annotations(
         definition.metadata.annotations, "conversion"
     )
 

@@ -396,3 +396,8 @@ class KubeConfig(LegacySwitches):
     def is_imported(self) -> bool:
         """Whether ``running`` is the whole initial state, with its statuses and containers."""
         return self.running is not None and not self.adopts_running
+
+
+def given_objects(config: KubeConfig) -> tuple[KubeObject, ...]:
+    """Return the objects that a cluster starts with, and those that users may apply."""
+    return *config.objects, *config.edits, *(config.running or ())

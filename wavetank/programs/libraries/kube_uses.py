@@ -7,13 +7,13 @@ from collections.abc import Iterable, Mapping
 from wavetank.manifests.inventory.workloads import representative_pod
 from wavetank.model.api.coordination import NODE_LEASE_NAMESPACE
 from wavetank.model.api.custom_resources import CustomResourceDefinition
-from wavetank.model.api.meta import KubeObject
 from wavetank.model.api.selectors import Requirement, matches_requirement
-from wavetank.model.api.untyped_fields import nested_object
+from wavetank.model.apiserver.custom_resources import converts_by_webhook
 from wavetank.model.apiserver.options import parse_query
 from wavetank.model.apiserver.query_selectors import BadSelector, parse_label_selector
 from wavetank.model.apiserver.rbac import AccessAttributes
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.config import given_objects
 from wavetank.model.controllers.database_operator import DATABASE_OPERATOR
 from wavetank.stateful.uses import ANY_READ, NO_USE, Use
 
@@ -38,7 +38,7 @@ def use_of(plane: ControlPlane, access: AccessAttributes, query: str) -> Use:
 def _may_link_any_objects(plane: ControlPlane) -> bool:
     """Given owners, the example operator and users' requests can each tie an object to a pod."""
     config = plane.config
-    has_owners = any(each.metadata.owner_references for each in _given_objects(plane))
+    has_owners = any(each.metadata.owner_references for each in given_objects(config))
     has_operator = DATABASE_OPERATOR.name in (*config.controllers, *config.extra_controllers)
     return has_owners or has_operator or bool(config.patches or config.requests)
 
@@ -47,14 +47,7 @@ def _is_plain_custom(plane: ControlPlane, access: AccessAttributes) -> bool:
     """Return whether it is a custom resource that needs no pod of a conversion webhook."""
     name = f"{access.resource.partition('/')[0]}.{access.group}"
     definition = plane.object(CustomResourceDefinition.kind, name)
-    if definition is None:
-        return False
-    return nested_object(definition.spec.rest, "conversion").get("strategy") != "Webhook"
-
-
-def _given_objects(plane: ControlPlane) -> tuple[KubeObject, ...]:
-    config = plane.config
-    return *config.objects, *config.edits, *(config.running or ())
+    return definition is not None and not converts_by_webhook(definition)
 
 
 def _excludes_every_pod(plane: ControlPlane, query: str) -> bool:
@@ -66,7 +59,7 @@ def _excludes_every_pod(plane: ControlPlane, query: str) -> bool:
         selector = parse_label_selector(parse_query(query).get("labelSelector", ""))
     except BadSelector:
         return False
-    objects = (*_given_objects(plane), *plane.objects("Pod"))
+    objects = (*given_objects(plane.config), *plane.objects("Pod"))
     pods = filter(None, map(representative_pod, objects))
     return all(_contradicts(selector, each.metadata.labels) for each in pods)
 

@@ -16,6 +16,7 @@ from wavetank.manifests.inventory.workloads import (
     representative_pods,
 )
 from wavetank.model.api.pod import Container, Pod
+from wavetank.model.cluster.config import given_objects
 from wavetank.model.cluster.users import RollOut
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.kubelet.declarations import declaration_keys
@@ -59,7 +60,7 @@ def with_declarations(config: Any) -> Any:
     """Return ``config`` with its pods' annotations, and behaviours that change what they name."""
     cluster = cluster_config(config)
     assert cluster is not None
-    objects = (*cluster.objects, *cluster.edits, *(cluster.running or ()))
+    objects = given_objects(cluster)
     declared = {key: each.as_declaration() for key, each in cluster.behaviours.items()}
     declared |= behaviours_in_annotations(objects)
     return with_cluster_config(config, behaviours=FrozenMap(declared))
@@ -69,7 +70,7 @@ def images_used_by(run: Run[Any]) -> set[str]:
     """Return the images and containers in a run's configuration, rollouts and last state."""
     plane = control_plane_of(run.state)
     config, stored = plane.config, (obj for k in POD_SOURCE_KINDS for obj in plane.objects(k))
-    objects = (*config.objects, *config.edits, *(config.running or ()), *config.static_pods)
+    objects = (*given_objects(config), *config.static_pods)
     used = {each.image for each in run.actions if isinstance(each, RollOut)}
     for container, pod in _containers_in((*objects, *stored)):
         used.update(declaration_keys(pod, container))

@@ -8,7 +8,7 @@ from __future__ import annotations
 from attrs import evolve
 
 from wavetank.core.traces.objects_read import CONTROLLERS_RECONCILE
-from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.config import KubeConfig, given_objects
 from wavetank.model.cluster.control_plane_config import ControlPlaneConfig
 from wavetank.search.assumptions.leaders import ETCD_LEADER, LEASE_HOLDER, LeaderSpace
 from wavetank.stateful.options.definitions import MachineDefinitions
@@ -30,8 +30,7 @@ class Relevance:
         is_operated = own.control_plane_claims or own.has_procedure
         if not is_operated or len(own.control_plane_claims) < len(own.invariants):
             return True
-        cluster = self._cluster
-        objects = (*cluster.objects, *cluster.edits, *(cluster.running or ()))
+        objects = given_objects(self._cluster)
         if any(each.kind.endswith("WebhookConfiguration") for each in objects):
             return True
         return self._uses.allows(Use.PODS)
