@@ -6,9 +6,12 @@ import pytest
 from hypothesis.stateful import invariant
 
 from tests.programs.libraries.machines import CONFIG_MAPS, Kube
-from tests.stateful.concurrency.machines import failure_of, replays, summary_of
-from wavetank import ConfigMap, KubeConfig, ObjectMeta
+from tests.stateful.concurrency.machines import failure_of, once, replays, summary_of
+from wavetank import ConfigMap, FrozenMap, KubeConfig, ObjectMeta, Pod, evolve
 from wavetank.model.api.meta import OwnerReference
+from wavetank.model.apiserver.rbac import AccessAttributes
+from wavetank.programs.libraries.kube_uses import use_of
+from wavetank.stateful.uses import NO_USE, Use
 
 pytestmark = pytest.mark.slow
 
@@ -146,3 +149,12 @@ def test_a_script_that_needs_a_quick_start_fails_and_its_trace_repeats():
     trace = failure_of(go, Kube)
     assert trace.machine.assumptions
     assert replays(trace, go, Kube)
+
+
+def test_a_static_pod_counts_before_it_has_a_mirror_pod():
+    plane = once(lambda self: self._wavetank.plane, Kube)
+    static = Pod(ObjectMeta("db", labels=FrozenMap({"app": "db"})))
+    with_static = evolve(plane, config=evolve(plane.config, static_pods=(static,)))
+    request = AccessAttributes("list", resource="pods"), "labelSelector=app%3Ddb"
+    assert use_of(plane, *request) == NO_USE
+    assert use_of(with_static, *request) == Use.PODS

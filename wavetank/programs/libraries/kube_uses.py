@@ -59,7 +59,7 @@ def _excludes_every_pod(plane: ControlPlane, query: str) -> bool:
         selector = parse_label_selector(parse_query(query).get("labelSelector", ""))
     except BadSelector:
         return False
-    objects = (*given_objects(plane.config), *plane.objects("Pod"))
+    objects = (*given_objects(plane.config), *plane.config.static_pods, *plane.objects("Pod"))
     pods = filter(None, map(representative_pod, objects))
     return all(_contradicts(selector, each.metadata.labels) for each in pods)
 
