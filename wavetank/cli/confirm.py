@@ -63,7 +63,7 @@ def register_command(commands: Any) -> None:
         help=f"Try N times, each with its own control run (default: {DEFAULT_REPEATS})",
     )
     add_format_option(parser)
-    add_extension_option(parser)
+    add_extension_option(parser, takes_tests=True)
 
 
 def run(options: argparse.Namespace) -> int:

@@ -102,7 +102,7 @@ def register_command(commands: Any) -> None:
     )
     add_save_options(parser)
     add_restriction_options(parser)
-    add_extension_option(parser)
+    add_extension_option(parser, takes_tests=True)
     add_namespace_option(parser, "; with --get, the only one to print")
 
 

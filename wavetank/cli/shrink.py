@@ -45,7 +45,7 @@ def register_command(commands: Any) -> None:
     parser = add_command(commands, "shrink", run, epilog=EPILOG)
     parser.add_argument("file", type=Path, metavar="FILE", help="Shrink this trace")
     add_format_option(parser)
-    add_extension_option(parser)
+    add_extension_option(parser, takes_tests=True)
 
 
 def run(options: argparse.Namespace) -> int:

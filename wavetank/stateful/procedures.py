@@ -12,6 +12,7 @@ from hypothesis.stateful import precondition, rule
 from hypothesis.strategies import SearchStrategy
 
 from wavetank.stateful.execution.rule_run import RuleRun
+from wavetank.stateful.guard.scope import guarding
 from wavetank.stateful.options.rule_options import (
     ATOMIC_ATTRIBUTE,
     PROCEDURE_ATTRIBUTE,
@@ -118,7 +119,8 @@ def _declare_procedure(options: RuleOptions, arguments: dict[str, Any], method: 
             return method(machine, *args, **kwargs)
         # A plain test calls it, and it must end there too.
         execution.calls.note_rule(name)
-        return RuleRun(execution, method, options).run(partial(method, machine, *args), kwargs)
+        with guarding():
+            return RuleRun(execution, method, options).run(partial(method, machine, *args), kwargs)
 
     setattr(run, PROCEDURE_ATTRIBUTE, options)
     has_not_run = precondition(lambda machine: name not in machine._wavetank.calls.rules)

@@ -8,13 +8,15 @@ from typing import Any
 
 LOOPBACK = "127.0.0.1"
 
+_OTHER_LOOPBACKS = ("::1", "0.0.0.0", "::")
+
 _FIRST_ADDRESS = IPv4Address("198.18.0.1")
 """Host names resolve to addresses from here on, which are reserved for tests."""
 
 
 def known_address(name: str) -> str | None:
     """Return the address of this computer's names, or the address that ``name`` is already."""
-    if name in ("", "localhost", socket.gethostname()):
+    if name.lower() in ("", "localhost", socket.gethostname().lower()):
         return LOOPBACK
     try:
         return str(ip_address(name))
@@ -25,6 +27,15 @@ def known_address(name: str) -> str | None:
 def format_address(address: Any) -> str:
     """Return ``host:port``, or the path of a Unix socket."""
     return ":".join(map(str, address[:2])) if isinstance(address, tuple) else str(address)
+
+
+def normal_address(address: Any) -> str:
+    """Like :func:`format_address`, with one spelling for all that mean this computer."""
+    if not isinstance(address, tuple):
+        return str(address)
+    name = str(address[0] or "").lower().removesuffix(".")
+    host = known_address(name) or name
+    return format_address((LOOPBACK if host in _OTHER_LOOPBACKS else host, address[1]))
 
 
 class HostNames:

@@ -12,7 +12,6 @@ from functools import partial
 from math import inf
 from typing import Any, NamedTuple
 
-from wavetank.programs.libraries.addresses import request_outside_procedure
 from wavetank.programs.libraries.calls import Calls
 from wavetank.programs.libraries.etcd_json import Message
 from wavetank.programs.libraries.etcd_service import EtcdService, Status
@@ -20,6 +19,7 @@ from wavetank.programs.libraries.etcd_streams import serve_call
 from wavetank.stateful.execution.concurrency.peers import Peer
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.execution.user_clock import present_execution
+from wavetank.stateful.guard.simulated_address import request_outside_procedure
 
 OK = Status("OK", "")
 CANCELLED = Status("CANCELLED", "Locally cancelled by application!")

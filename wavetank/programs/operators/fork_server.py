@@ -22,6 +22,7 @@ from wavetank.core import interception
 from wavetank.core.errors import BadInput
 from wavetank.core.platforms import require_posix
 from wavetank.core.processes.forking import fork_child
+from wavetank.core.servers.kubeconfigs import build_kubeconfig
 from wavetank.model.assembled.served import INITIAL_CLOCK_TIME
 from wavetank.programs.operators.mocks import HTTP, has_mocks
 from wavetank.programs.operators.process.volume_files import write_in_place
@@ -33,7 +34,6 @@ from wavetank.programs.operators.sandbox.network import HOST, PORT, install_secc
 from wavetank.programs.operators.service_account import service_account_contents
 from wavetank.programs.processes.isolation import is_isolation_required, isolation_error
 from wavetank.programs.processes.process_group import inherited_environment, pids_if_all_asleep
-from wavetank.programs.serve.cluster import build_kubeconfig
 
 UNRESPONSIVE_AFTER_S = 300
 """Real seconds after which an operator that neither finishes computing nor waits is given up."""

@@ -16,13 +16,13 @@ from typing import Any, NamedTuple
 from wavetank.core.errors import BadInput
 from wavetank.core.interrupts.signals import uninterrupted
 from wavetank.core.processes.watchdog import register_cleanup, unregister_cleanup
+from wavetank.core.servers.kubeconfigs import build_kubeconfig
 from wavetank.programs.processes.go_clock import (
     RealTimeClock,
     UncontrollableError,
     start_with_controlled_clock,
 )
 from wavetank.programs.processes.launcher import Process, run_program
-from wavetank.programs.serve.cluster import build_kubeconfig
 
 KUBECONFIG_PLACEHOLDER = "{kubeconfig}"
 

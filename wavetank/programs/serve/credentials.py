@@ -1,18 +1,15 @@
-"""What clients need to reach a served cluster: certificates, kubeconfigs and in-cluster files."""
+"""What clients need to reach a served cluster: certificates and in-cluster files."""
 
 from __future__ import annotations
 
-import json
-import os
 import ssl
-from base64 import b64encode
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
-from typing import Any
 
 from wavetank.core.errors import BadInput, truncate_name
 from wavetank.core.modules.extras import require_package
+from wavetank.core.servers.kubeconfigs import write_private_file
 
 
 def server_certificate(*names: str) -> tuple[ssl.SSLContext, str]:
@@ -27,38 +24,6 @@ def server_certificate(*names: str) -> tuple[ssl.SSLContext, str]:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     authority.issue_cert("127.0.0.1", "localhost", *names).configure_cert(context)
     return context, authority.cert_pem.bytes().decode()
-
-
-def build_kubeconfig(
-    url: str, *, authority: str = "", token: str = "", namespace: str = "default"
-) -> dict[str, Any]:
-    """Return a kubeconfig that points at ``url``; for HTTPS, with a CA in PEM and a token."""
-    cluster: dict[str, Any] = {"server": url}
-    if authority:
-        cluster["certificate-authority-data"] = b64encode(authority.encode()).decode()
-    elif url.startswith("http:"):
-        cluster["insecure-skip-tls-verify"] = True  # the Node client refuses plain HTTP without it
-    context = {"cluster": "wavetank", "user": "wavetank", "namespace": namespace}
-    return {
-        "apiVersion": "v1",
-        "kind": "Config",
-        "clusters": [{"name": "wavetank", "cluster": cluster}],
-        "users": [{"name": "wavetank", "user": {"token": token} if token else {}}],
-        "contexts": [{"name": "wavetank", "context": context}],
-        "current-context": "wavetank",
-    }
-
-
-def write_kubeconfig(path: Path, url: str, **access: str) -> Path:
-    """Write a kubeconfig that only its owner can read, and return its path."""
-    _write_private_file(path, json.dumps(build_kubeconfig(url, **access), indent=2) + "\n")
-    return path
-
-
-def _write_private_file(path: Path, text: str) -> None:
-    descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
-    with os.fdopen(descriptor, "w", encoding="utf-8") as file:
-        file.write(text)
 
 
 def parse_service_account(text: str) -> tuple[str, str]:
@@ -81,7 +46,7 @@ def service_account_files(
         try:
             folder.mkdir(parents=True, exist_ok=True)
             for name, text in (("token", token), ("ca.crt", authority), ("namespace", namespace)):
-                _write_private_file(folder / name, text)
+                write_private_file(folder / name, text)
                 created.callback(_delete_unless_edited, folder / name, text)
         except OSError as error:
             raise BadInput(

@@ -34,4 +34,4 @@ def read_address(machine: ModelMachine[Any], name: str) -> str:
     execution.note_built_in_attributes([name])
     cause = f"no request reached self.{name}; send one with a client library, in a @procedure"
     note_gap(execution.gaps, NO_ACCEPTED_REQUEST, Unreached(cause))
-    return address_named(name, execution)
+    return address_named(name)

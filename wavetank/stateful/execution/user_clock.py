@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any
 from wavetank.core.interception.clocks import patch_clocks, real_sleep
 from wavetank.core.interception.patches import Patches
 from wavetank.core.interception.thread_state import real_thread_id
-from wavetank.core.servers.real_programs import is_serving
+from wavetank.core.servers.real_programs import served_ports
 from wavetank.stateful.execution.endless_loops import LoopDetector
 from wavetank.stateful.options.rule_options import RuleOptions
 from wavetank.stateful.runtime.callers import is_called_by_user, package_of
@@ -66,7 +66,7 @@ class UserClock:
     @property
     def is_simulated(self) -> bool:
         """Whether it has a simulation, and no real program needs the time to do its work."""
-        return bool(self._executions) and not (self.is_plain_test and is_serving())
+        return bool(self._executions) and not (self.is_plain_test and served_ports())
 
     @property
     def is_in_procedure(self) -> bool:
@@ -172,9 +172,9 @@ def note_new_execution(execution: Execution[Any]) -> None:
         clocks[-1].follow(execution)
 
 
-def present_execution() -> Execution[Any] | None:
-    """Return the run whose clock this thread's code sees."""
-    clocks = _clocks.get(real_thread_id())
+def present_execution(thread: int | None = None) -> Execution[Any] | None:
+    """Return the run whose clock the code of a real thread sees, by default of this one."""
+    clocks = _clocks.get(real_thread_id() if thread is None else thread)
     return clocks[-1]._executions[-1] if clocks and clocks[-1]._executions else None
 
 

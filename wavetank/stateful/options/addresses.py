@@ -25,6 +25,8 @@ _MODELS_WITH_CLIENTS = {"kube": "served", "full": "served-full"}
 
 def reads_address(machine: MachineClass) -> bool:
     """Return whether a class plainly reads one of its addresses. Only a run shows other reads."""
+    if machine._wavetank_has_address:
+        return True
     classes = [each for each in machine.__mro__ if not is_library_class(each)]
     names = {name for name in ADDRESSES if hasattr(machine, name)}
     names.difference_update(*map(vars, classes))

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 from wavetank.core.context_variables import setting
 from wavetank.core.output.failure_listener import announce_machine
 from wavetank.core.traces.trace import Trace
+from wavetank.stateful.guard.scope import guarding
 from wavetank.stateful.hypothesis_api.contexts import (
     hypothesis_test_function,
     machine_factory_of_test,
@@ -28,8 +29,8 @@ _RUNNING_TEST: ContextVar[MachineTest | None] = ContextVar("running_test", defau
 
 @contextmanager
 def running(test: MachineTest) -> Iterator[MachineTest]:
-    """Make the instances that the block constructs belong to this test."""
-    with setting(_RUNNING_TEST, test), reading_as(test.options):
+    """Make the instances that the block constructs belong to this test, under its guard."""
+    with setting(_RUNNING_TEST, test), reading_as(test.options), guarding():
         yield test
 
 

@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import Any
 
 from wavetank.core.errors import BadInput
+from wavetank.core.servers.kubeconfigs import build_kubeconfig
 from wavetank.model.api.json_text import to_canonical_json
 from wavetank.model.api.object_codec import encode_object
 from wavetank.model.cluster.clients import Call
@@ -52,7 +53,6 @@ from wavetank.programs.processes.process_group import (
     inherited_environment,
     kubeconfig_path,
 )
-from wavetank.programs.serve.credentials import build_kubeconfig
 from wavetank.programs.serve.faults import OTHER_CLIENT
 from wavetank.programs.serve.server import HOST
 

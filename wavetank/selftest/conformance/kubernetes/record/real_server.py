@@ -26,12 +26,12 @@ from typing import Any
 from attrs import frozen
 
 from wavetank.core.errors import BadInput, truncate_name
+from wavetank.core.servers.kubeconfigs import build_kubeconfig
 from wavetank.model.api.kind_table import KINDS
 from wavetank.model.apiserver.admission.config import ALL_ORDERED_PLUGINS
 from wavetank.model.apiserver.range_allocator import SERVICE_CIDRS
 from wavetank.programs.etcd import server as etcd
 from wavetank.programs.processes.launcher import Process, free_ports, run_program
-from wavetank.programs.serve.credentials import build_kubeconfig
 from wavetank.selftest.conformance.kubernetes.recording import parse_admission_plugins
 
 TIMEOUT_SECONDS = 120

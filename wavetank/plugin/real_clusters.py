@@ -1,0 +1,158 @@
+"""Puts wavetank's tests and their function-scoped fixtures under the guard against real clusters.
+
+The guard begins before the first such fixture, and ends after the last. pytest sets wider fixtures
+up before that, and tears them down afterwards.
+"""
+
+from __future__ import annotations
+
+import os
+import sys
+from collections.abc import Generator, Iterator
+from contextlib import ExitStack, contextmanager
+from inspect import isfunction, unwrap
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+import pytest
+
+from wavetank.plugin.interrupts import is_simulation_test
+
+if TYPE_CHECKING:
+    from wavetank.stateful.guard.guard import Guard
+
+_FIXTURES = ("tank_simulation", "tank_cluster")
+
+
+class RealClusterGuard:
+    """A plugin. It is created before any ``conftest.py`` can change the environment."""
+
+    def __init__(self, config: pytest.Config, *, is_simulation_default: bool) -> None:
+        self._first_environment = dict(os.environ)
+        self._default = ExitStack()
+        self._installed = ExitStack()
+        self._guard: Guard | None = None
+        self._is_installed = False
+        config.add_cleanup(self._default.close)
+        config.add_cleanup(self._uninstall)
+        if is_simulation_default:
+            from wavetank.stateful.guard.scope import simulated_default
+
+            self._default.enter_context(simulated_default())
+
+    @pytest.hookimpl(tryfirst=True)
+    def pytest_sessionstart(self, session: pytest.Session) -> None:
+        """Let pytest-xdist's workers inherit the user's environment, to know what to refuse."""
+        if session.config.pluginmanager.has_plugin("dsession"):
+            self._default.close()
+
+    @pytest.hookimpl(wrapper=True)
+    def pytest_fixture_setup(
+        self, fixturedef: Any, request: pytest.FixtureRequest
+    ) -> Generator[None, object, object]:
+        """Begin at a test's first own fixture. Pause for a wider one that it requests later."""
+        if request.scope == "function":
+            if fixturedef.argname in _FIXTURES or _uses_wavetank(request.node):
+                self._begin(request.node)
+            return (yield)
+        if not self._is_installed:
+            return (yield)
+        self._uninstall()
+        try:
+            return (yield)
+        finally:
+            self._install()
+
+    @pytest.hookimpl(wrapper=True)
+    def pytest_runtest_setup(self, item: pytest.Item) -> Generator[None, None, None]:
+        """Report a fixture's refused request."""
+        self._guard = None
+        _serve_first(item)
+        with self._reporting():
+            yield
+
+    @pytest.hookimpl(wrapper=True, tryfirst=True)
+    def pytest_runtest_call(self, item: pytest.Item) -> Generator[None, None, None]:
+        """Report the test's refused request. The guard begins here if the test has no fixture."""
+        if _uses_wavetank(item):
+            self._begin(item)
+        with self._reporting():
+            yield
+
+    @pytest.hookimpl(wrapper=True)
+    def pytest_runtest_teardown(self) -> Generator[None, None, None]:
+        """Report a request that was refused while the fixtures cleaned up."""
+        with self._reporting():
+            yield
+
+    def _begin(self, item: pytest.Item) -> None:
+        if not self._is_installed:
+            item.addfinalizer(self._uninstall)  # it runs after those of the fixtures
+            self._install()
+
+    def _install(self) -> None:
+        from wavetank.stateful.guard.scope import installed_guard
+
+        earlier = self._guard
+        self._guard = self._installed.enter_context(installed_guard(self._first_environment))
+        self._is_installed = True
+        if earlier is not None and earlier.refusal is not None:
+            self._guard.note_refusal(earlier.refusal)
+
+    def _uninstall(self) -> None:
+        self._is_installed = False
+        self._installed.close()
+
+    @contextmanager
+    def _reporting(self) -> Iterator[None]:
+        """The guard may begin during the block."""
+        __tracebackhide__ = True
+        try:
+            yield
+        except BaseException as error:
+            self._report(error)
+            raise
+        self._report(None)
+
+    def _report(self, error: BaseException | None) -> None:
+        __tracebackhide__ = True
+        if self._guard is not None:
+            self._guard.report(error)
+
+
+def _uses_wavetank(item: Any) -> bool:
+    if is_simulation_test(item) or "tank_cluster" in getattr(item, "fixturenames", ()):
+        return True
+    return type(item).__module__.startswith("wavetank.") or _names_machine(item)
+
+
+def _names_machine(item: Any) -> bool:
+    """Return whether a test function runs a machine itself, as with Hypothesis's runner."""
+    base = getattr(sys.modules.get("wavetank.stateful.base"), "ModelMachine", None)
+    function = unwrap(getattr(item, "function", None) or len)
+    if base is None or not isfunction(function):
+        return False
+    from wavetank.invariants.visibility import with_nested_code
+
+    names = (name for code in with_nested_code(function.__code__) for name in code.co_names)
+    parameters = item.callspec.params.values() if hasattr(item, "callspec") else ()
+    values = (*map(function.__globals__.get, names), *parameters)
+    return any(issubclass(type(each), type) and base in each.__mro__ for each in values)
+
+
+def _serve_first(item: Any) -> None:
+    """Set ``tank_cluster`` up before the test's other own fixtures, whose default cluster it is.
+
+    It keeps its place if a project has overridden it, or if a fixture has yet to write its files.
+    """
+    names = getattr(item, "fixturenames", ())
+    if "tank_cluster" not in names:
+        return
+    definitions = item._fixtureinfo.name2fixturedefs
+    paths = item.callspec.params.get("tank_cluster", ()) if hasattr(item, "callspec") else ()
+    if len(definitions.get("tank_cluster", ())) == 1 and all(Path(e).exists() for e in paths):
+        own = (each for each in names if each in definitions)
+        first = next(each for each in own if definitions[each][-1].scope == "function")
+        position = names.index(first)
+        names.remove("tank_cluster")
+        names.insert(position, "tank_cluster")

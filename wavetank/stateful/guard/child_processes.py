@@ -1,0 +1,148 @@
+"""Keeps the child processes of a test from real clusters, as far as their start shows.
+
+A child has no guard of its own. It inherits the simulation's kubeconfig, but no simulated server
+can answer it. So a real listener rejects its requests, and the test ends with an error.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import socket
+import subprocess
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import ExitStack, suppress
+from inspect import signature
+from multiprocessing.process import BaseProcess
+from threading import Event, Thread
+from traceback import walk_stack
+from types import FrameType
+from typing import Any
+
+from wavetank.core.interception.patches import Patches, calling_frame
+from wavetank.core.interception.threads import join_really, start_really
+from wavetank.stateful.guard.addresses import address_of_url
+from wavetank.stateful.guard.default_cluster import SERVER_VARIABLES
+from wavetank.stateful.guard.guard import Guard
+from wavetank.stateful.guard.simulated_address import is_server_address, listen_on_server_port
+from wavetank.stateful.guard.user_clusters import clusters_in, files_of
+from wavetank.stateful.runtime.callers import (
+    NotSimulated,
+    is_called_by_user,
+    is_importing,
+    package_of,
+)
+
+_POPEN_SIGNATURE = signature(subprocess.Popen.__init__)
+
+_KUBECONFIG_ARGUMENT = re.compile(r"""(?i)kube-?config[=\s]+["']?([^\s"';|&]+)""")
+_URL = re.compile(r"""https?://[^\s"',;|&]+""")
+
+_ACCEPT_SECONDS = 0.02
+_READ_SECONDS = 1
+
+_PROBLEM = (
+    "a child process has sent a request to the simulated server, which only Python code in a "
+    "@procedure can reach; use self.kubectl or a client library there, or test the program with "
+    "the fixture tank_cluster"
+)
+
+
+class ChildProcesses(ExitStack):
+    """The processes that the user's code starts while one ``guard`` lasts."""
+
+    def __init__(self, guard: Guard) -> None:
+        super().__init__()
+        self._guard = guard
+        self._line: str | None = None
+        self._is_closed = Event()
+
+    def patch(self, patches: Patches) -> None:
+        """Notice each start."""
+        patches.replace(subprocess.Popen, __init__=self._start_popen)
+        patches.call_before(os, "system", self._before_start)
+        patches.call_before(BaseProcess, "start", lambda caller, _: self._before_start(caller))
+
+    def _start_popen(self, real: Callable[..., None], /, *arguments: Any, **options: Any) -> None:
+        __tracebackhide__ = True
+        frames = (frame for frame, _ in walk_stack(calling_frame()))
+        caller = next(each for each in frames if package_of(each) != "subprocess")
+        if is_called_by_user(caller):
+            call = _POPEN_SIGNATURE.bind(*arguments, **options)
+            if isinstance(call.arguments["args"], Iterator):
+                call.arguments["args"] = list(call.arguments["args"])
+            environment = call.arguments.get("env")
+            if environment is not None:
+                environment = call.arguments["env"] = self._with_default_cluster(environment)
+            self._before_start(caller, call.arguments["args"], environment)
+            arguments = call.args
+            options = call.kwargs
+        real(*arguments, **options)
+
+    def _with_default_cluster(self, given: Mapping[Any, Any]) -> dict[str, str]:
+        """Return an environment that was copied before the test, or built anew, as it is now."""
+        environment = {os.fsdecode(name): os.fsdecode(value) for name, value in given.items()}
+        environment.setdefault("KUBECONFIG", "")
+        for name in environment.keys() & {"KUBECONFIG", *SERVER_VARIABLES}:
+            if environment[name] in ("", *(each.get(name) for each in self._guard.environments)):
+                del environment[name]
+                if name in os.environ:
+                    environment[name] = os.environ[name]
+        return environment
+
+    def _before_start(
+        self, caller: FrameType, command: Any = "", environment: Mapping[str, str] | None = None
+    ) -> None:
+        __tracebackhide__ = True
+        if is_called_by_user(caller):
+            self._check(caller, _text_of(command), environment or os.environ)
+            if not is_importing(caller):  # a module only probes the platform
+                self._listen()
+
+    def _check(self, caller: FrameType, command: str, environment: Mapping[str, str]) -> None:
+        """Refuse a process that is told to use a server which the caller could not use."""
+        __tracebackhide__ = True
+        guard = self._guard
+        action = "starts a process for"
+        for url in _URL.findall(command):
+            guard.check_cluster(address_of_url(url), action)
+        named = map(os.path.expandvars, _KUBECONFIG_ARGUMENT.findall(command))
+        files = files_of(os.pathsep.join((*named, environment.get("KUBECONFIG", ""))))
+        execution = guard.rule_of(caller)
+        for cluster in clusters_in(files):
+            guard.check_cluster(cluster.server, action)
+            if execution is not None and not is_server_address(cluster.server):
+                guard.check_in_rule(cluster.server, execution, action)
+
+    def _listen(self) -> None:
+        """Answer the children's requests from now on. An error has the line of the latest start."""
+        is_first = self._line is None
+        self._line = self._guard.line()
+        if is_first:
+            listener = self.enter_context(listen_on_server_port())
+            listener.settimeout(_ACCEPT_SECONDS)
+            thread = Thread(target=self._reject_requests, args=(listener,), daemon=True)
+            start_really(thread)
+            self.callback(join_really, thread)
+            self.callback(self._is_closed.set)
+
+    def _reject_requests(self, listener: socket.socket) -> None:
+        while not self._is_closed.is_set():
+            with suppress(OSError), listener.accept()[0] as connection:
+                self._guard.note_refusal(NotSimulated(f"{self._line}{_PROBLEM}"))
+                connection.settimeout(_READ_SECONDS)
+                connection.recv(2**16)
+                connection.sendall(_rejection())
+
+
+def _text_of(command: Any) -> str:
+    words = [command] if isinstance(command, str | bytes | os.PathLike) else command
+    return " ".join(map(os.fsdecode, words))
+
+
+def _rejection() -> bytes:
+    status = {"kind": "Status", "apiVersion": "v1", "status": "Failure", "code": 403}
+    body = json.dumps(status | {"reason": "Forbidden", "message": f"wavetank: {_PROBLEM}"})
+    head = "HTTP/1.1 403 Forbidden\r\nContent-Type: application/json\r\nConnection: close"
+    return f"{head}\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode()

@@ -1,0 +1,90 @@
+"""Shows the guard the real channels and calls of grpcio, whose sockets are not Python's."""
+
+from __future__ import annotations
+
+import os
+import sys
+from collections.abc import Sequence
+from functools import partial
+from importlib import import_module
+from importlib.machinery import ModuleSpec, PathFinder
+from types import FrameType, ModuleType
+from typing import Any
+
+from wavetank.core.interception.patches import Patches
+from wavetank.stateful.guard.guard import Guard
+from wavetank.stateful.guard.simulated_address import is_server_address
+
+CHANNEL_MODULES = ("grpc._channel", "grpc.aio._channel")
+
+_DEFAULT_PORT = 443
+
+
+def guard_grpc(patches: Patches, guard: Guard) -> None:
+    """Patch grpcio now, or when the test imports it. Most tests would not wait for that import."""
+    if "grpc" in sys.modules:
+        _patch_channels(patches, guard)
+    else:
+        finder = _GrpcFinder(patches, guard)
+        sys.meta_path.insert(0, finder)
+        patches.callback(finder.remove)
+
+
+class _GrpcFinder:
+    """Finds the package as Python would, and patches it at the end of its import."""
+
+    def __init__(self, patches: Patches, guard: Guard) -> None:
+        self._patches = patches
+        self._guard = guard
+
+    def find_spec(self, name: str, path: Sequence[str] | None, *_: Any) -> ModuleSpec | None:
+        spec = PathFinder.find_spec(name, path) if name == "grpc" else None
+        if spec is not None and spec.origin is not None:
+            self._patches.replace(spec.loader, exec_module=self._import)
+        return spec
+
+    def remove(self) -> None:
+        sys.meta_path[:] = [each for each in sys.meta_path if each is not self]
+
+    def _import(self, real: Any, module: ModuleType) -> None:
+        real(module)
+        _patch_channels(self._patches, self._guard)
+
+
+def _patch_channels(patches: Patches, guard: Guard) -> None:
+    for module in map(import_module, CHANNEL_MODULES):
+        patches.call_before(module.Channel, "__init__", partial(_before_channel, guard))
+        for name, each in vars(module).items():
+            if name.endswith("MultiCallable") and each.__module__ == module.__name__:
+                for method in vars(each).keys() & {"__call__", "with_call", "future"}:
+                    patches.call_before(each, method, partial(_before_call, guard))
+
+
+def _before_channel(guard: Guard, caller: FrameType, _channel: Any, target: str, *_: Any) -> None:
+    """A client may wait for its channel before any call. One to the simulation is harmless."""
+    __tracebackhide__ = True
+    for address in addresses_in(target):
+        if not is_server_address(address):
+            guard.check_connection(address, caller)
+
+
+def _before_call(guard: Guard, caller: FrameType, method: Any, *_: Any, **__: Any) -> None:
+    """The channel may be older than the test."""
+    __tracebackhide__ = True
+    target = getattr(method, "_target", None) or getattr(method._channel, "target", b"")
+    for address in addresses_in(os.fsdecode(target() if callable(target) else target)):
+        guard.check_connection(address, caller)
+
+
+def addresses_in(target: str) -> list[Any]:
+    """Parse a target such as ``dns:///host:2379`` or ``ipv4:10.0.0.1:2379,10.0.0.2:2379``."""
+    if target.startswith("unix:"):
+        return [target.removeprefix("unix:").removeprefix("//")]
+    addresses = []
+    for each in target.removeprefix("ipv4:").removeprefix("dns:").rpartition("/")[2].split(","):
+        host, _, port = each.rpartition(":")
+        if port.isdecimal():
+            addresses.append((host.strip("[]"), int(port)))
+        else:
+            addresses.append((each, _DEFAULT_PORT))
+    return addresses

@@ -1,0 +1,249 @@
+"""Decides which addresses a test may reach, and keeps a refusal until it has been reported."""
+
+from __future__ import annotations
+
+import os
+import sys
+import threading
+from collections.abc import Mapping, Sequence
+from types import FrameType
+from typing import TYPE_CHECKING, Any, NoReturn
+from weakref import WeakKeyDictionary
+
+from wavetank.core.interception.host_names import LOOPBACK, format_address, normal_address
+from wavetank.core.interception.thread_state import real_thread_id
+from wavetank.core.interrupts.deadlines import ExternalTimeout
+from wavetank.core.servers.real_programs import served_ports
+from wavetank.stateful.execution.run_status import RunPhase
+from wavetank.stateful.execution.user_clock import present_execution
+from wavetank.stateful.guard.addresses import find_address
+from wavetank.stateful.guard.simulated_address import OUTSIDE_PROCEDURE, is_server_address
+from wavetank.stateful.guard.user_clusters import UserClusters, is_served
+from wavetank.stateful.runtime.callers import (
+    NotSimulated,
+    is_called_by_user,
+    package_of,
+    users_line,
+)
+from wavetank.stateful.runtime.home_kubeconfig import reject_home_kubeconfig
+from wavetank.stateful.uses import Use
+
+if TYPE_CHECKING:
+    from wavetank.stateful.execution.execution import Execution
+
+_STRAY_REQUEST = (
+    "a request to the simulated server cannot be simulated: it comes from an invariant, from the "
+    "condition of run_until, or from a thread that was started before the procedure; read "
+    "self.state there, and create the library's client in the procedure"
+)
+
+_BEFORE_SERVED_CLUSTER = (
+    "this client was configured while the served cluster was not the default one; "
+    "create it in the test, or in a fixture that takes tank_cluster"
+)
+
+
+class _RepeatedRefusal(BaseException):
+    """Ends code that has caught a refusal and tries again, which it might do forever."""
+
+
+class Guard:
+    """The checks of one test, which runs on the thread that creates this.
+
+    - ``environments``: the user's, as they were before wavetank changed any variable.
+    - ``loaded``: the URLs of the configurations that libraries had loaded by then.
+    - ``refusal``: the first that has not been reported.
+    """
+
+    def __init__(self, environments: Sequence[Mapping[str, str]], loaded: Sequence[str]) -> None:
+        self.environments = environments
+        self._loaded = loaded
+        self._thread = real_thread_id()
+        self._clusters: dict[str, UserClusters] = {}
+        self._rule_threads: WeakKeyDictionary[threading.Thread, int] = WeakKeyDictionary()
+        self.refusal: NotSimulated | None = None
+
+    @property
+    def clusters(self) -> UserClusters:
+        """The user's clusters. The test itself may have set ``KUBECONFIG`` to a further one."""
+        present = os.environ.get("KUBECONFIG", "")
+        if present not in self._clusters:
+            self._clusters[present] = UserClusters((*self.environments, os.environ), self._loaded)
+        return self._clusters[present]
+
+    # Checks. Each returns only if the caller may go on.
+
+    def check_connection(self, address: Any, caller: FrameType) -> None:
+        """Check a real connection that the caller is about to open."""
+        __tracebackhide__ = True
+        if is_server_address(address):
+            self._refuse_real_request()
+        self.check_cluster(address)
+        if (execution := self.rule_of(caller)) is not None:
+            self.check_in_rule(address, execution)
+
+    def check_cluster(self, address: Any, action: str = "connects to") -> None:
+        """Refuse the server of a real cluster."""
+        __tracebackhide__ = True
+        if not isinstance(address, tuple) or is_server_address(address) or _is_served_here(address):
+            return
+        servers = self.clusters.servers
+        if (found := find_address(_as_named(address), servers)) is not None:
+            self.refuse_cluster(f"{action} {found}, your real cluster from {servers[found]}")
+
+    def check_in_rule(
+        self, address: Any, execution: Execution[Any], action: str = "connects to"
+    ) -> None:
+        """Refuse an address that a rule has not allowed."""
+        __tracebackhide__ = True
+        address = _as_named(address)
+        if find_address(address, execution.allowed_addresses) is not None:
+            return
+        runtime = execution.rule_run and execution.rule_run.runtime
+        is_wavetanks = _is_served_here(address) or normal_address(address) in self.clusters.served
+        if is_wavetanks and not (runtime and runtime.is_guarded):
+            return
+        name = format_address(address)
+        self._refuse_action(
+            f"{action} {name}, where no schedule controls its requests; in a @procedure, use "
+            "self.api_url, self.kubeconfig or self.etcd_url, or for a mock "
+            f'self.allow_connections("{name}")'
+        )
+
+    def _refuse_real_request(self) -> NoReturn:
+        """A request has come to the simulated address, but not through a simulated connection."""
+        __tracebackhide__ = True
+        execution = present_execution() or present_execution(self._thread)
+        rule_run = execution and execution.rule_run
+        if not (execution and rule_run and rule_run.is_procedure):
+            has_served = is_served(os.environ.get("KUBECONFIG", ""))
+            self.refuse(_BEFORE_SERVED_CLUSTER if has_served else OUTSIDE_PROCEDURE)
+        if execution.setup.has_address or not _is_in_own_code():
+            self.refuse(_STRAY_REQUEST)
+        if execution.options.model == "raft":
+            self.refuse("Raft has no server for libraries; use EtcdMachine or RunbookMachine")
+        execution.uses.require(Use.ADDRESS)  # the test then starts again, with a server
+        rule_run.stop(
+            NotSimulated(
+                f"{self.line()}this instance has no server for libraries; start it from a test "
+                "of pytest, or read self.kubeconfig in one of its methods"
+            )
+        )
+
+    # Whose code runs.
+
+    def rule_of(self, caller: FrameType) -> Execution[Any] | None:
+        """Return the run whose rule or procedure has led to this frame, if one has."""
+        execution = present_execution(self._starter())
+        if execution is None or execution.checks.is_checking:
+            return None
+        is_procedure = execution.rule_run is not None and execution.rule_run.is_procedure
+        if not (is_procedure or execution.phase is RunPhase.IN_RULE):
+            return None
+        if package_of(caller) == "multiprocessing":  # it connects to its own processes
+            return None
+        return execution if self._starter() or is_called_by_user(caller) else None
+
+    def _starter(self) -> int | None:
+        """Return the thread of the rule that has started this real thread, if one has."""
+        return self._rule_threads.get(threading.current_thread()) if self._rule_threads else None
+
+    def note_thread(self, caller: FrameType, thread: threading.Thread) -> None:
+        """Let a real thread that a rule starts count as a part of the rules."""
+        if self.rule_of(caller) is not None:
+            self._rule_threads[thread] = self._starter() or real_thread_id()
+
+    def line(self) -> str:
+        """Return the user's line that is running, such as ``test_lock.py:12: ``.
+
+        A library's thread has none, but the test's own thread is usually waiting for it.
+        """
+        execution = present_execution()
+        runtime = execution and execution.rule_run and execution.rule_run.runtime
+        if runtime and _is_in_own_code():
+            return runtime.users_line()
+        caller = sys._getframe(1)
+        if not is_called_by_user(_first_foreign_frame(caller)):
+            caller = sys._current_frames().get(self._thread, caller)
+        return users_line(caller)
+
+    # Refusals.
+
+    def refuse_cluster(self, action: str) -> NoReturn:
+        """Refuse a way to a real cluster, and say how the code gets the test's cluster instead."""
+        __tracebackhide__ = True
+        if is_served(os.environ.get("KUBECONFIG", "")):
+            at_import = "create it in the test, or in a fixture that takes tank_cluster"
+            kubeconfig = "tank_cluster.kubeconfig"
+        else:
+            at_import = "set tank_default_cluster = true in pytest's configuration"
+            kubeconfig = "self.kubeconfig"
+        self._refuse_action(
+            f"{action}; the request was not sent\n"
+            f"  for a client that is configured at import, {at_import}\n"
+            f"  in place of a path such as ~/.kube/config, pass {kubeconfig}, or no path\n"
+            "  to use the real cluster on purpose, do so in a fixture with a wider scope"
+        )
+
+    def _refuse_action(self, action: str) -> NoReturn:
+        __tracebackhide__ = True
+        execution = present_execution()
+        rule_run = execution and execution.rule_run
+        name = "the test"
+        if rule_run and rule_run.is_procedure:
+            clients = rule_run.running_clients
+            name = "the procedure" if clients is None else clients.present.principal.name
+        self.refuse(f"{name} {action}")
+
+    def refuse(self, problem: str) -> NoReturn:
+        """End the test with an error for the user's present line, even if that code catches it."""
+        __tracebackhide__ = True
+        is_repeated = self.refusal is not None
+        error = NotSimulated(self.line() + problem)
+        self.note_refusal(error)
+        execution = present_execution()
+        if execution and execution.rule_run and _is_in_own_code():
+            execution.rule_run.stop(error)
+        if is_repeated and real_thread_id() == self._thread:
+            raise _RepeatedRefusal(str(error))
+        raise error
+
+    def note_refusal(self, error: NotSimulated) -> None:
+        """Keep the first error for :meth:`report`. Any thread may call this."""
+        self.refusal = self.refusal or error
+
+    def report(self, error: BaseException | None) -> None:
+        """Raise a refusal, if there was one, in place of the ``error`` that has followed it."""
+        __tracebackhide__ = True
+        refusal = self.refusal
+        self.refusal = None
+        if isinstance(error, KeyboardInterrupt | ExternalTimeout):
+            return
+        if refusal is not None:
+            raise refusal from None
+        if error is not None:
+            reject_home_kubeconfig(error)
+
+
+def _is_in_own_code() -> bool:
+    execution = present_execution()
+    return bool(execution and execution.rule_run and execution.rule_run.is_in_own_code)
+
+
+def _is_served_here(address: Any) -> bool:
+    return normal_address(address) in [format_address((LOOPBACK, each)) for each in served_ports()]
+
+
+def _as_named(address: Any) -> Any:
+    """Undo the invention of an address by a procedure's resolver."""
+    execution = present_execution()
+    runtime = execution and execution.rule_run and execution.rule_run.runtime
+    if runtime and isinstance(address, tuple):
+        return runtime.network.names.name_of(address[0]), address[1]
+    return address
+
+
+def _first_foreign_frame(frame: FrameType) -> FrameType:
+    while package_of(frame) == "wavetank" and frame.f_back is not None:
+        frame = frame.f_back
+    return frame

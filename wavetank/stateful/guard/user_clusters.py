@@ -1,0 +1,133 @@
+"""Finds the API servers that the user can reach, and the proxies that lead to them."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import suppress
+from functools import lru_cache
+from pathlib import Path
+from typing import NamedTuple
+
+import yaml
+
+from wavetank.core.interception.host_names import normal_address
+from wavetank.core.servers.kubeconfigs import SERVED_EXTENSION
+from wavetank.stateful.guard.addresses import address_of_url
+
+PROXY_VARIABLES = ("http_proxy", "https_proxy", "all_proxy")
+
+URL_VARIABLES = ("KUBERNETES_MASTER", "HELM_KUBEAPISERVER")
+"""For kubectl and Helm, these name a server without a kubeconfig."""
+
+_FILES_IN_HOME = (".kube/*", ".kube/config*/*")
+"""Beside ``config``, people keep a file for each cluster, also in a folder such as ``configs``."""
+
+_MAX_FILE_BYTES = 10**7
+
+
+class ClusterEntry(NamedTuple):
+    """A cluster of a kubeconfig. ``is_served`` says that ``wavetank serve`` has written it."""
+
+    server: tuple[str, int]
+    proxy: tuple[str, int] | None
+    is_served: bool
+
+
+def clusters_in(files: Iterable[Path]) -> Iterator[ClusterEntry]:
+    """Yield the clusters of these files. One that no client could read as a kubeconfig has none."""
+    for file in files:
+        with suppress(OSError):
+            if file.is_file() and file.stat().st_size < _MAX_FILE_BYTES:
+                yield from _parse(file.read_bytes())
+
+
+@lru_cache(maxsize=64)
+def _parse(content: bytes) -> list[ClusterEntry]:
+    try:
+        # kubectl reads JSON that is indented with tabs, which YAML forbids.
+        entries = list(yaml.safe_load(content.replace(b"\t", b" "))["clusters"])
+    except (yaml.YAMLError, LookupError, TypeError, ValueError, RecursionError):
+        return []
+    clusters = []
+    for entry in entries:
+        with suppress(AttributeError, LookupError, TypeError):
+            cluster = entry["cluster"]
+            extensions = [each.get("name") for each in cluster.get("extensions") or ()]
+            proxy = address_of_url(cluster.get("proxy-url") or "")
+            if server := address_of_url(cluster["server"], "https"):
+                clusters.append(ClusterEntry(server, proxy, SERVED_EXTENSION in extensions))
+    return clusters
+
+
+def files_of(kubeconfig: str) -> list[Path]:
+    """Return the files of a value of ``KUBECONFIG``."""
+    return [Path(os.path.expanduser(e)) for e in kubeconfig.split(os.pathsep) if e]  # noqa: PTH111
+
+
+def is_served(kubeconfig: str) -> bool:
+    """Return whether a value of ``KUBECONFIG`` names only clusters that wavetank serves."""
+    files = files_of(kubeconfig)
+    with suppress(OSError):  # parsing a large file of the user's would slow down every test
+        if files and files[0].is_file() and SERVED_EXTENSION.encode() in files[0].read_bytes():
+            return all(each.is_served for each in clusters_in(files))
+    return False
+
+
+def in_cluster_server(environment: Mapping[str, str]) -> tuple[str, int] | None:
+    """Return the API server of a pod with this environment."""
+    host = environment.get("KUBERNETES_SERVICE_HOST")
+    port = environment.get("KUBERNETES_SERVICE_PORT", "")
+    return (host, int(port) if port.isdecimal() else 443) if host else None
+
+
+class UserClusters:
+    """What these ``environments`` lead to, and the URLs that libraries have ``loaded``.
+
+    - ``servers``: for the address of each real cluster, what names it.
+    - ``served``: the addresses of ``wavetank serve``, which are not among those.
+    """
+
+    def __init__(self, environments: Iterable[Mapping[str, str]], loaded: Iterable[str]) -> None:
+        self.servers: dict[str, str] = {}
+        self.served: set[str] = set()
+        self.proxies: set[str] = set()
+        for environment in environments:
+            self._add_environment(environment)
+        for url in loaded:
+            self._add_server(address_of_url(url), "a kubeconfig that was loaded before the test")
+        for each in self.served:
+            self.servers.pop(each, None)
+
+    def has_host(self, name: str) -> bool:
+        """Return whether a real cluster is on this host, at any port."""
+        return any(each.startswith(normal_address((name, ""))) for each in self.servers)
+
+    def _add_environment(self, environment: Mapping[str, str]) -> None:
+        home = Path(environment.get("HOME") or os.path.expanduser("~"))  # noqa: PTH111
+        for file in files_of(environment.get("KUBECONFIG", "")):
+            self._add_file(file, "KUBECONFIG")
+        for pattern in _FILES_IN_HOME:
+            for file in sorted(home.glob(pattern)):
+                self._add_file(file, f"~/{file.relative_to(home).as_posix()}")
+        self._add_server(in_cluster_server(environment), "KUBERNETES_SERVICE_HOST")
+        for name, value in environment.items():
+            if name in URL_VARIABLES:
+                self._add_server(address_of_url(value, "https"), name)
+            elif name.lower() in PROXY_VARIABLES:
+                self._add_proxy(address_of_url(value, "http"))
+
+    def _add_file(self, file: Path, source: str) -> None:
+        for cluster in clusters_in([file]):
+            self._add_server(cluster.server, source)
+            self._add_proxy(cluster.proxy)
+            if cluster.is_served:
+                self.served.add(normal_address(cluster.server))
+
+    def _add_server(self, address: tuple[str, int] | None, source: str) -> None:
+        if address is not None:
+            self.servers.setdefault(normal_address(address), source)
+
+    def _add_proxy(self, address: tuple[str, int] | None) -> None:
+        if address is not None:
+            self.proxies.add(normal_address(address))
