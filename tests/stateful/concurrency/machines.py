@@ -1,5 +1,7 @@
 """Machines whose one procedure is a function of the test."""
 
+from concurrent.futures import ThreadPoolExecutor
+
 from tests.stateful.apps import counterexample, run_test
 from wavetank.core.output.brief import briefly
 from wavetank.core.traces.trace_file import dump_trace, load_trace
@@ -20,6 +22,16 @@ class Etcd(EtcdMachine):
 
 class Kube(RunbookMachine):
     built_in_rules = False
+
+
+class OlderThread(ThreadPoolExecutor):
+    """A real thread, which takes the jobs of a procedure although a pool would not give it any."""
+
+    submit = ThreadPoolExecutor.submit
+
+    def __init__(self):
+        super().__init__(1)
+        self.submit(int).result()
 
 
 def machine_of(body, base=Etcd, **options):

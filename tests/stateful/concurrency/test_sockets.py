@@ -24,6 +24,7 @@ import pytest
 from tests.stateful.concurrency.machines import (
     Etcd,
     Kube,
+    OlderThread,
     brief,
     failure_of,
     interruptions,
@@ -373,10 +374,9 @@ def test_a_request_from_an_older_thread_is_refused(reserved):
         serve_register(self, reserved)
         pool.submit(add, reserved).result()
 
-    with ThreadPoolExecutor(1) as pool:
-        pool.submit(int).result()
-        with pytest.raises(BadInput, match="a thread that was started before the procedure"):
-            once(go)
+    refusal = "a thread that was started before the procedure"
+    with OlderThread() as pool, pytest.raises(BadInput, match=refusal):
+        once(go)
 
 
 # Swallowed assertions.

@@ -14,6 +14,7 @@ import yaml
 from hypothesis import assume, note
 
 from tests.stateful.concurrency.machines import (
+    OlderThread,
     brief,
     failure_of,
     interruptions,
@@ -161,10 +162,8 @@ def test_a_modules_pool_serves_each_client_each_run_and_the_code_after_the_test(
 
 @pytest.fixture
 def real_pool():
-    """A pool whose only worker was started before the procedure."""
-    with ThreadPoolExecutor(1) as pool:
-        pool.submit(int).result()
-        yield pool
+    with OlderThread() as thread:
+        yield thread
 
 
 def slowly(value):

@@ -48,6 +48,7 @@ class _TimeFunctions:
 
 
 real_sleep = _TimeFunctions.built_in["sleep"].real
+real_monotonic = _TimeFunctions.built_in["monotonic"].real
 
 
 def is_replaced(name: str) -> bool:

@@ -1,4 +1,8 @@
-"""An asyncio event loop that runs on simulated time, with in-memory connections."""
+"""Runs asyncio's event loops on simulated time, with in-memory connections.
+
+A loop is simulated from its first use by simulated code until the simulation ends, whoever has
+created it. Before and after that it is an ordinary loop. Its timers keep their remaining time.
+"""
 
 from __future__ import annotations
 
@@ -6,22 +10,21 @@ import asyncio
 import socket
 import sys
 import warnings
-from asyncio import BaseTransport, Future
+from asyncio import Future
 from collections.abc import Callable
+from functools import partial
 from itertools import count
 from math import ulp
-from selectors import EVENT_READ, EVENT_WRITE, BaseSelector, SelectorKey, SelectSelector
+from selectors import SelectorKey, SelectSelector
+from types import ModuleType
 from typing import Any
+from weakref import WeakSet
 
+from wavetank.core.interception.clocks import real_monotonic
 from wavetank.core.interception.patches import Patches
-from wavetank.core.interception.sockets import POLLIN, POLLOUT, Sockets, detach
+from wavetank.core.interception.polling import select_keys
+from wavetank.core.interception.sockets import Sockets, detach
 from wavetank.core.interception.transport import MemoryTransport
-
-_POLL_EVENTS = {
-    EVENT_READ: POLLIN,
-    EVENT_WRITE: POLLOUT,
-    EVENT_READ | EVENT_WRITE: POLLIN | POLLOUT,
-}
 
 
 class _Numbered:
@@ -44,11 +47,12 @@ class NumberedTask(_Numbered, asyncio.Task[Any]):
 
 
 class DeterministicEventLoop(asyncio.SelectorEventLoop):
-    """An event loop on which neither memory addresses nor signals affect a run."""
+    """An event loop on which memory addresses do not affect a run."""
 
-    def __init__(self, selector: BaseSelector | None = None) -> None:
+    def __init__(self) -> None:
         self._numbers = count(1)
-        super().__init__(selector)
+        self._is_abandoned = False
+        super().__init__(SelectSelector())
         self.set_task_factory(
             lambda loop, work, **more: NumberedTask(next(self._numbers), work, loop=loop, **more)
         )
@@ -57,92 +61,146 @@ class DeterministicEventLoop(asyncio.SelectorEventLoop):
         """Return a future whose position in a set is the same in every run."""
         return NumberedFuture(next(self._numbers), loop=self)
 
-    def add_signal_handler(  # type: ignore[override]
-        self, sig: int, callback: Any, *args: Any
-    ) -> None:
-        """Ignore the handler: simulated code gets no signals."""
+    def abandon(self) -> None:
+        """Report no more errors, except while it runs, since its simulated process has ended."""
+        self._is_abandoned = True
 
-    def remove_signal_handler(self, sig: int) -> bool:
-        """Return False: no handler is ever installed."""
-        return False
+    def call_exception_handler(self, context: dict[str, Any]) -> None:
+        """Report an error, such as a task that is destroyed while it is pending."""
+        if self.is_running() or not self._is_abandoned:
+            super().call_exception_handler(context)
 
 
-class SimulatedEventLoop(DeterministicEventLoop):
-    """An event loop of simulated code. ``sockets`` are those of the simulation that runs it."""
+class _SimulatedLoops:
+    """The patched methods of event loops. Each gets the ``real`` one that it replaces."""
 
     def __init__(self, sockets: Sockets) -> None:
-        self.sockets = sockets
-        super().__init__(SelectSelector())
+        self._sockets = sockets
+        self._threads = sockets.threads
+        self._loops: WeakSet[Any] = WeakSet()
 
-    def time(self) -> float:
-        """Return simulated seconds."""
-        return self.sockets.threads.monotonic()
+    def patch(self, patches: Patches) -> None:
+        """Patch all loops, also those that exist already."""
+        patches.callback(self._release_all)
+        patches.replace(
+            asyncio.SelectorEventLoop,
+            time=self._time,
+            run_forever=self._run_forever,
+            create_task=self._create_task,
+            getaddrinfo=self._getaddrinfo,
+            create_connection=self._create_connection,
+            start_tls=self._start_tls,
+            add_signal_handler=self._add_signal_handler,
+            _write_to_self=self._write_to_self,
+        )
 
-    def _write_to_self(self) -> None:
-        """Do nothing: the scheduler sees callbacks from other threads without being woken."""
+    def _adopt(self, loop: Any) -> bool:
+        """Simulate a loop that simulated code uses, unless it runs elsewhere. Return if it is."""
+        if loop in self._loops:
+            return True
+        if loop.is_running() or not self._threads.controls(sys._getframe(1)):
+            return False
+        self._loops.add(loop)
+        if loop._scheduled:
+            _shift_timers(loop, self._threads.monotonic() - real_monotonic())
+        return True
 
-    def create_task(self, coro: Any, **options: Any) -> Any:
-        """Create a task, and tell the simulator."""
-        task = super().create_task(coro, **options)
-        self.sockets.threads.note_task(task)
+    def _release(self, loop: Any) -> None:
+        self._loops.remove(loop)
+        if loop._scheduled:
+            _shift_timers(loop, real_monotonic() - self._threads.monotonic())
+
+    def _release_all(self) -> None:
+        for loop in list(self._loops):
+            self._release(loop)
+
+    def _time(self, real: Any, loop: Any) -> Any:
+        return self._threads.monotonic() if self._adopt(loop) else real(loop)
+
+    def _run_forever(self, real: Any, loop: Any) -> None:
+        __tracebackhide__ = True
+        with Patches() as running:
+            if self._threads.controls(sys._getframe(1)) and self._adopt(loop):
+                running.set(loop._selector, select=partial(self._select, loop))
+                # On a clock that is a date, a finer resolution would hide a timer that is due.
+                resolution = max(loop._clock_resolution, 2 * ulp(self._threads.monotonic()))
+                running.set(loop, _clock_resolution=resolution)
+            elif loop in self._loops and not loop.is_running():
+                self._release(loop)
+            real(loop)
+
+    def _select(self, loop: Any, timeout: float | None) -> list[tuple[SelectorKey, int]]:
+        """Wait until the loop has a callback to run, or one of its descriptors is ready."""
+        __tracebackhide__ = True
+        waking = loop._ssock.fileno()
+        keys = (key for key in loop._selector.get_map().values() if key.fd != waking)
+        wait = partial(self._sockets.wait_for, timeout=timeout, is_woken=lambda: loop._ready)
+        return select_keys(keys, wait)
+
+    def _write_to_self(self, real: Any, loop: Any) -> None:
+        """The scheduler sees callbacks from other threads without being woken."""
+        if loop not in self._loops:
+            real(loop)
+
+    def _add_signal_handler(self, real: Any, loop: Any, *arguments: Any, **options: Any) -> None:
+        """Simulated code gets no signals."""
+        if not self._adopt(loop):
+            real(loop, *arguments, **options)
+
+    def _create_task(self, real: Any, loop: Any, coro: Any, **options: Any) -> Any:
+        task = real(loop, coro, **options)
+        if self._adopt(loop):
+            self._threads.note_task(task)
         return task
 
-    async def getaddrinfo(self, host: Any, port: Any, **options: Any) -> Any:
+    async def _getaddrinfo(self, real: Any, loop: Any, host: Any, port: Any, **options: Any) -> Any:
         """Resolve a name without a thread, since the simulator's resolver never blocks."""
+        if loop not in self._loops:
+            return await real(loop, host, port, **options)
         return socket.getaddrinfo(host, port, **options)
 
-    async def create_connection(  # type: ignore[override]
+    async def _create_connection(
         self,
+        real: Any,
+        loop: Any,
         protocol_factory: Callable[[], asyncio.Protocol],
         host: Any = None,
         port: Any = None,
         *,
         sock: Any = None,
         **options: Any,
-    ) -> tuple[BaseTransport, asyncio.Protocol]:
+    ) -> Any:
         """Open an in-memory connection, unless the simulator allows a real one."""
         __tracebackhide__ = True
-        network = self.sockets.network
-        connection = network.connect((host, port)) if sock is None else detach(sock)
+        network = self._sockets.network
+        connection = None
+        if loop in self._loops:
+            connection = network.connect((host, port)) if sock is None else detach(sock)
         if connection is None:
-            real = super().create_connection
-            return await real(protocol_factory, host, port, sock=sock, **options)
+            return await real(loop, protocol_factory, host, port, sock=sock, **options)
         if sock is not None:
             sock.close()
         if options.get("ssl"):
             network.start_tls()
         protocol = protocol_factory()
-        transport = MemoryTransport(self, protocol, connection)
+        transport = MemoryTransport(loop, protocol, connection)
         protocol.connection_made(transport)
         return transport, protocol
 
-    async def start_tls(self, transport: Any, *arguments: Any, **options: Any) -> Any:
+    async def _start_tls(
+        self, real: Any, loop: Any, transport: Any, *arguments: Any, **options: Any
+    ) -> Any:
         """Return the same transport if it is in memory, since that carries plain text."""
         __tracebackhide__ = True
         if not isinstance(transport, MemoryTransport):
-            return await super().start_tls(transport, *arguments, **options)
-        self.sockets.network.start_tls()
+            return await real(loop, transport, *arguments, **options)
+        self._sockets.network.start_tls()
         return transport
 
 
-def _select(loop: Any, sockets: Sockets, timeout: float | None) -> list[tuple[SelectorKey, int]]:
-    """Wait until the loop has a callback to run, or one of its descriptors is ready."""
-    __tracebackhide__ = True
-    keys = {key.fd: key for key in loop._selector.get_map().values()}
-    if isinstance(loop, SimulatedEventLoop):
-        del keys[vars(loop)["_ssock"].fileno()]
-    wanted = {descriptor: _POLL_EVENTS[key.events] for descriptor, key in keys.items()}
-    return [
-        (keys[descriptor], _selector_events(events) & keys[descriptor].events)
-        for descriptor, events in sockets.wait_for(wanted, timeout, lambda: loop._ready)
-    ]
-
-
-def _selector_events(events: int) -> int:
-    """An error wakes both a reader and a writer."""
-    is_readable = events & ~POLLOUT
-    is_writable = events & ~POLLIN
-    return (EVENT_READ if is_readable else 0) | (EVENT_WRITE if is_writable else 0)
+def _shift_timers(loop: Any, seconds: float) -> None:
+    for timer in loop._scheduled:  # that stays a heap
+        timer._when += seconds
 
 
 def defer_timers(loop: Any, seconds: float) -> None:
@@ -169,28 +227,28 @@ def _policy() -> Any:
         return asyncio.get_event_loop_policy()
 
 
+def _patch_uvloop(patches: Patches, uvloop: ModuleType) -> None:
+    def instead(stand_in: Any, _real: Any, /, *arguments: Any, **options: Any) -> Any:
+        __tracebackhide__ = True
+        return stand_in(*arguments, **options)
+
+    stand_ins = uvloop_stand_ins()
+    for name in ("run", "install", "new_event_loop"):  # its policy calls the last
+        patches.replace(uvloop, **{name: partial(instead, stand_ins[name])})
+    patches.set(uvloop, Loop=type("Loop", (), {"__new__": lambda cls: uvloop.new_event_loop()}))
+
+
 def patch_event_loops(patches: Patches, sockets: Sockets) -> None:
-    """Give simulated code a :class:`SimulatedEventLoop`. An older loop also waits in simulation."""
+    """Simulate the loops that simulated code uses, and make its new ones deterministic."""
     policy = _policy()
     real_factory = policy._loop_factory
-    real_run = asyncio.BaseEventLoop.run_forever
 
     def new_loop() -> Any:
         is_simulated = sockets.threads.controls(sys._getframe(1))
-        return SimulatedEventLoop(sockets) if is_simulated else real_factory()
+        return DeterministicEventLoop() if is_simulated else real_factory()
 
-    def run_forever(loop: Any) -> None:
-        __tracebackhide__ = True
-        with Patches() as running:
-            if sockets.threads.controls(sys._getframe(1)):
-                running.set(loop._selector, select=lambda timeout: _select(loop, sockets, timeout))
-                # On a clock that is a date, a finer resolution would hide a timer that is due.
-                resolution = max(loop._clock_resolution, 2 * ulp(sockets.threads.monotonic()))
-                running.set(loop, sockets=sockets, _clock_resolution=resolution)
-            real_run(loop)
-
+    _SimulatedLoops(sockets).patch(patches)
     patches.set(policy, _loop_factory=new_loop, _local=type(policy._local)())
-    patches.set(asyncio.BaseEventLoop, run_forever=run_forever)
-    patches.set(asyncio, set_event_loop_policy=lambda policy: None)  # such as that of uvloop
+    patches.replace(asyncio, set_event_loop_policy=lambda real, policy: None)  # as that of uvloop
     if "uvloop" in sys.modules:
-        patches.set(sys.modules["uvloop"], **uvloop_stand_ins())
+        _patch_uvloop(patches, sys.modules["uvloop"])

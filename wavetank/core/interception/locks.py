@@ -52,9 +52,8 @@ def _wait_for_lock(
 
 def _patch_lock(patches: Patches, threads: Threads) -> None:
     held: WeakKeyDictionary[LockType, object] = WeakKeyDictionary()
-    real_release = LockType.release
 
-    def acquire(lock: LockType, blocking: bool = True, timeout: float = -1) -> bool:
+    def acquire(_real: Any, lock: LockType, blocking: bool = True, timeout: float = -1) -> bool:
         __tracebackhide__ = True
         if (thread := threads.current_thread()) is None:
             return acquire_really(lock, blocking, timeout)
@@ -69,74 +68,70 @@ def _patch_lock(patches: Patches, threads: Threads) -> None:
             held[lock] = thread
         return is_acquired
 
-    def release(lock: LockType, *_exception: object) -> None:
+    def release(real: Any, lock: LockType, *exception: object) -> None:
         held.pop(lock, None)
-        real_release(lock)
+        real(lock, *exception)
 
-    patches.set(LockType, acquire=acquire, __enter__=acquire, release=release, __exit__=release)
+    patches.replace(LockType, acquire=acquire, __enter__=acquire, release=release, __exit__=release)
 
 
 def _patch_reentrant_lock(patches: Patches, threads: Threads) -> None:
     holds: WeakKeyDictionary[RLock, _Hold] = WeakKeyDictionary()
-    real = dict(vars(RLock))
+    real_acquire = RLock.acquire
 
     def is_held_by_other(lock: RLock) -> bool:
         return lock in holds and holds[lock].thread != threads.current_thread()
 
-    def acquire(lock: RLock, blocking: bool = True, timeout: float = -1) -> bool:
+    def acquire(_real: Any, lock: RLock, blocking: bool = True, timeout: float = -1) -> bool:
         __tracebackhide__ = True
         if (thread := threads.current_thread()) is None:
-            return bool(real["acquire"](lock, blocking, timeout))
+            return real_acquire(lock, blocking, timeout)
         if is_held_by_other(lock) and not _wait_for_lock(
             threads, lambda: lock not in holds, blocking, timeout
         ):
             return False
-        is_acquired = bool(real["acquire"](lock, blocking, timeout))
+        is_acquired = real_acquire(lock, blocking, timeout)
         if is_acquired:
             holds[lock] = _Hold(thread, holds[lock].depth + 1 if lock in holds else 1)
         return is_acquired
 
-    def release(lock: RLock, *_exception: object) -> None:
+    def release(real: Any, lock: RLock, *exception: object) -> None:
         if is_held_by_other(lock):
             raise RuntimeError("cannot release un-acquired lock")
         if (hold := holds.pop(lock, None)) is not None and hold.depth > 1:
             holds[lock] = _Hold(hold.thread, hold.depth - 1)
-        real["release"](lock)
+        real(lock, *exception)
 
-    def is_owned(lock: RLock) -> bool:
-        return real["_is_owned"](lock) and not is_held_by_other(lock)
+    def is_owned(real: Any, lock: RLock) -> bool:
+        return real(lock) and not is_held_by_other(lock)
 
-    def release_save(lock: RLock) -> object:
+    def release_fully(real: Any, lock: RLock) -> object:
         """A real thread may restore the result only after the simulation has ended."""
         holds.pop(lock, None)
-        return real["_release_save"](lock)
+        return real(lock)
 
-    def acquire_restore(lock: RLock, saved: tuple[int, int]) -> None:
+    def acquire_restore(real: Any, lock: RLock, saved: tuple[int, int]) -> None:
         __tracebackhide__ = True
         for _ in range(saved[0]):
-            acquire(lock)
+            acquire(real, lock)
 
-    def reset_after_fork(lock: RLock) -> None:
-        holds.pop(lock, None)
-        real["_at_fork_reinit"](lock)
-
-    patches.set(
+    patches.replace(
         RLock,
         acquire=acquire,
         __enter__=acquire,
         release=release,
         __exit__=release,
         _is_owned=is_owned,
-        _release_save=release_save,
+        _release_save=release_fully,
         _acquire_restore=acquire_restore,
-        _at_fork_reinit=reset_after_fork,
+        _at_fork_reinit=release_fully,
     )
 
 
 def _forwarded_to_lock(name: str) -> property:
     """A ``Condition`` binds its lock's methods when it is created. Look them up at each use.
 
-    It keeps the real ones for the time after the simulation, which a patched one would keep alive.
+    It keeps the real ones for the time after the simulation.
     """
     fallback: Any = vars(threading.Condition).get(name)
 

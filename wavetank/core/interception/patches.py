@@ -8,10 +8,11 @@ from __future__ import annotations
 
 import ctypes
 import gc
+from collections import defaultdict
 from collections.abc import Callable
 from contextlib import ExitStack
-from functools import partial
-from types import ModuleType
+from functools import partial, wraps
+from types import BuiltinFunctionType, ModuleType
 from typing import Any
 
 _ABSENT = object()
@@ -96,14 +97,51 @@ class BuiltInFunction:
         self._slot[0] = self._original
 
 
+_replacements: defaultdict[tuple[object, str], list[Callable[..., Any]]] = defaultdict(list)
+"""The present replacements of each function, by its owner and name. The newest is last."""
+
+
 class Patches(ExitStack):
     """Undoes its changes when it is closed."""
 
     def set(self, owner: Any, **values: Any) -> None:
-        """Set attributes of a module, a class, a built-in type or another object."""
+        """Set attributes of a module, a class, a built-in type or another object.
+
+        For a function that a program could keep, use :meth:`replace`.
+        """
         for name, value in values.items():
             self.callback(partial(_assign, owner, name, vars(owner).get(name, _ABSENT)))
             _assign(owner, name, value)
+
+    def replace(self, owner: Any, **replacements: Callable[..., Any]) -> None:
+        """Replace functions of a module or methods of a class, if it has them.
+
+        A replacement gets the function that it has replaced, and then the caller's arguments.
+
+        A program can keep what it finds under the name, as with ``from select import select`` or a
+        bound method. Once this patch is undone, that calls the replacement which is present at the
+        time of the call, and the replaced function if there is none.
+        """
+        for name, replacement in replacements.items():
+            if hasattr(owner, name):
+                self._replace(owner, name, replacement)
+
+    def _replace(self, owner: Any, name: str, replacement: Callable[..., Any]) -> None:
+        real = getattr(owner, name)
+        present = _replacements[owner, name]
+        own = [replacement]
+
+        @wraps(real, updated=())
+        def stand_in(*arguments: Any, **options: Any) -> Any:
+            __tracebackhide__ = True
+            for each in own or present[-1:]:
+                return each(real, *arguments, **options)
+            return real(*arguments, **options)
+
+        self.callback(lambda: present.remove(own.pop()))
+        present.append(replacement)
+        is_unbound = isinstance(real, BuiltinFunctionType)  # also as the attribute of a class
+        self.set(owner, **{name: staticmethod(stand_in) if is_unbound else stand_in})
 
     def set_initializer(self, owner: type, initialize: Callable[..., None]) -> None:
         """Replace the ``__init__`` of a built-in type."""
@@ -116,8 +154,8 @@ class Patches(ExitStack):
 
     def redirect(self, function: BuiltInFunction, replacement: Callable[..., Any]) -> None:
         """Replace a built-in function under all its names."""
-        function.redirect(replacement)
         self.callback(function.restore)
+        function.redirect(replacement)
 
 
 def _assign(owner: Any, name: str, value: Any) -> None:

@@ -5,7 +5,9 @@ from __future__ import annotations
 import select
 import selectors
 import sys
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
+from functools import partial
+from selectors import EVENT_READ, EVENT_WRITE, SelectorKey
 from typing import Any
 
 from wavetank.core.interception.patches import Patches
@@ -18,32 +20,43 @@ from wavetank.core.interception.sockets import (
     ready_descriptors,
 )
 
+_POLL_EVENTS = {
+    EVENT_READ: POLLIN,
+    EVENT_WRITE: POLLOUT,
+    EVENT_READ | EVENT_WRITE: POLLIN | POLLOUT,
+}
+
+_SELECTORS = tuple(
+    getattr(selectors, name)
+    for name in ("SelectSelector", "PollSelector", "EpollSelector", "KqueueSelector")
+    if hasattr(selectors, name)
+)
+
 
 def _file_descriptor(file: Any) -> int:
     return file if isinstance(file, int) else int(file.fileno())
 
 
-class _Poll:
-    """Stands in for the result of ``select.poll``."""
+def _seconds(milliseconds: float | None) -> float | None:
+    return None if milliseconds is None or milliseconds < 0 else milliseconds / 1000
 
-    def __init__(self, sockets: Sockets) -> None:
-        self._sockets = sockets
-        self._wanted: dict[int, int] = {}
+
+class _Poll:
+    """Stands in for the result of ``select.poll``, which hides the ``wanted`` events."""
+
+    def __init__(self) -> None:
+        self.wanted: dict[int, int] = {}
 
     def register(self, file: Any, events: int = POLLIN | POLLOUT) -> None:
-        self._wanted[_file_descriptor(file)] = events
+        self.wanted[_file_descriptor(file)] = events
 
     modify = register
 
     def unregister(self, file: Any) -> None:
-        del self._wanted[_file_descriptor(file)]
+        del self.wanted[_file_descriptor(file)]
 
     def poll(self, timeout: float | None = None) -> list[tuple[int, int]]:
-        __tracebackhide__ = True
-        seconds = None if timeout is None or timeout < 0 else timeout / 1000
-        if not self._sockets.threads.controls(sys._getframe(1)):
-            return poll_really(self._wanted, seconds)
-        return _wait(self._sockets, self._wanted, seconds)
+        return poll_really(self.wanted, _seconds(timeout))
 
 
 def _wait(sockets: Sockets, wanted: dict[int, int], seconds: float | None) -> list[tuple[int, int]]:
@@ -53,16 +66,39 @@ def _wait(sockets: Sockets, wanted: dict[int, int], seconds: float | None) -> li
     return ready_descriptors(wanted) or sockets.wait_for(wanted, timeout)
 
 
+def select_keys(
+    keys: Iterable[SelectorKey], wait: Callable[[dict[int, int]], list[tuple[int, int]]]
+) -> list[tuple[SelectorKey, int]]:
+    """Do the work of a selector with a function that waits for the events of ``poll``."""
+    __tracebackhide__ = True
+    by_descriptor = {key.fd: key for key in keys}
+    wanted = {descriptor: _POLL_EVENTS[key.events] for descriptor, key in by_descriptor.items()}
+    return [
+        (by_descriptor[descriptor], _selector_events(events) & by_descriptor[descriptor].events)
+        for descriptor, events in wait(wanted)
+    ]
+
+
+def _selector_events(events: int) -> int:
+    """An error wakes both a reader and a writer."""
+    is_readable = events & ~POLLOUT
+    is_writable = events & ~POLLIN
+    return (EVENT_READ if is_readable else 0) | (EVENT_WRITE if is_writable else 0)
+
+
 def patch_polling(patches: Patches, sockets: Sockets) -> None:
     """Patch the modules. Real descriptors, such as pipes, are checked without blocking."""
-    real_select = select.select
 
-    def simulated_select(
-        readers: Iterable[Any], writers: Iterable[Any], others: Any, timeout: float | None = None
-    ) -> tuple[list[Any], ...]:
+    def select_files(
+        real: Any,
+        readers: Iterable[Any],
+        writers: Iterable[Any],
+        others: Any,
+        timeout: float | None = None,
+    ) -> Any:
         __tracebackhide__ = True
         if not sockets.threads.controls(sys._getframe(1)):
-            return real_select(readers, writers, others, timeout)
+            return real(readers, writers, others, timeout)
         groups = {POLLIN: list(readers), POLLOUT: list(writers)}
         wanted: dict[int, int] = {}
         for event, files in groups.items():
@@ -75,12 +111,22 @@ def patch_polling(patches: Patches, sockets: Sockets) -> None:
         )
         return (*ready, [])
 
-    def new_poll() -> _Poll:
-        return _Poll(sockets)
+    def poll(real: Any, poller: _Poll, timeout: float | None = None) -> Any:
+        __tracebackhide__ = True
+        if not sockets.threads.controls(sys._getframe(1)):
+            return real(poller, timeout)
+        return _wait(sockets, poller.wanted, _seconds(timeout))
 
-    patches.set(select, select=simulated_select)
-    patches.set(selectors.SelectSelector, _select=staticmethod(simulated_select))
-    if hasattr(select, "poll"):
-        patches.set(select, poll=new_poll)
-        patches.set(selectors.PollSelector, _selector_cls=staticmethod(new_poll))
+    def select_in(real: Any, selector: Any, timeout: float | None = None) -> Any:
+        __tracebackhide__ = True
+        if not sockets.threads.controls(sys._getframe(1)):
+            return real(selector, timeout)
+        keys = (selector.get_map() or {}).values()
+        return select_keys(keys, partial(_wait, sockets, seconds=timeout))
+
+    patches.replace(select, select=select_files, poll=lambda real: _Poll())
+    patches.replace(_Poll, poll=poll)
+    for each in _SELECTORS:
+        patches.replace(each, select=select_in)
+    if hasattr(select, "poll"):  # unlike epoll, it accepts a descriptor without asking the kernel
         patches.set(selectors, DefaultSelector=selectors.PollSelector)

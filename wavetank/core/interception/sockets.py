@@ -12,7 +12,6 @@ import sys
 from collections.abc import Callable
 from contextlib import suppress
 from errno import ECONNREFUSED
-from types import FrameType
 from typing import Any
 from weakref import WeakKeyDictionary, WeakValueDictionary
 
@@ -96,39 +95,35 @@ class Sockets:
     """The patched methods of ``socket.socket``.
 
     A real socket to a *remote* peer is waited for in real time. The peer of any other one may be a
-    simulated thread, so its waits are simulated.
+    simulated thread, so its waits are simulated. A method gets the ``real`` one that it replaces.
     """
 
     def __init__(self, threads: Threads, network: Network) -> None:
         self.threads = threads
         self.network = network
-        self._real: dict[str, Callable[..., Any]] = {}
         self._own_ports: set[int] = set()
         self._remote: WeakKeyDictionary[socket.socket, float] = WeakKeyDictionary()
 
     def patch(self, patches: Patches) -> None:
         """Patch all sockets, also those that exist already, and the resolver."""
-        methods: dict[str, Callable[..., Any]] = {
-            "connect": self._connect,
-            "connect_ex": self._connect_ex,
-            "listen": self._listen,
-            "accept": self._accept,
-            "getpeername": self._getpeername,
-            "send": self._send,
-            "sendall": self._sendall,
-            "sendmsg": self._sendmsg,
-            "sendto": self._sendto,
-            "recv": self._recv,
-            "recv_into": self._recv_into,
-            "shutdown": self._shutdown,
-            "_real_close": self._close,
-        }
-        methods = {name: each for name, each in methods.items() if hasattr(socket.socket, name)}
-        self._real = {name: getattr(socket.socket, name) for name in methods}
-        self._real |= {"wrap": ssl.SSLContext.wrap_socket, "send_tls": ssl.SSLSocket.send}
-        patches.set(socket.socket, **{name: _as_method(each) for name, each in methods.items()})
-        patches.set(ssl.SSLContext, wrap_socket=_as_method(self._wrap_socket))
-        patches.set(ssl.SSLSocket, send=_as_method(self._send_tls))
+        patches.replace(
+            socket.socket,
+            connect=self._connect,
+            connect_ex=self._connect_ex,
+            listen=self._listen,
+            accept=self._accept,
+            getpeername=self._getpeername,
+            send=self._send,
+            sendall=self._sendall,
+            sendmsg=self._sendmsg,
+            sendto=self._sendto,
+            recv=self._recv,
+            recv_into=self._recv_into,
+            shutdown=self._shutdown,
+            _real_close=self._close,
+        )
+        patches.replace(ssl.SSLContext, wrap_socket=self._wrap_socket)
+        patches.replace(ssl.SSLSocket, send=self._send_tls)
         _patch_resolver(patches, self.threads, self.network)
 
     def wait_for(
@@ -146,24 +141,27 @@ class Sockets:
         self.threads.wait(lambda: is_woken() or ready_descriptors(wanted), timeout)
         return ready_descriptors(wanted)
 
+    def _is_simulated(self) -> bool:
+        return self.threads.controls(sys._getframe(1))
+
     # Connecting.
 
-    def _connect(self, caller: FrameType, sock: socket.socket, address: Any) -> None:
+    def _connect(self, real: Any, sock: socket.socket, address: Any) -> None:
         __tracebackhide__ = True
-        if not self._connect_simulated(caller, sock, address):
-            self._real["connect"](sock, address)
+        if not self._connect_simulated(sock, address):
+            real(sock, address)
 
-    def _connect_ex(self, caller: FrameType, sock: socket.socket, address: Any) -> Any:
+    def _connect_ex(self, real: Any, sock: socket.socket, address: Any) -> Any:
         __tracebackhide__ = True
         try:
-            is_simulated = self._connect_simulated(caller, sock, address)
+            is_simulated = self._connect_simulated(sock, address)
         except ConnectionRefusedError:
             return ECONNREFUSED
-        return 0 if is_simulated else self._real["connect_ex"](sock, address)
+        return 0 if is_simulated else real(sock, address)
 
-    def _connect_simulated(self, caller: FrameType, sock: socket.socket, address: Any) -> bool:
+    def _connect_simulated(self, sock: socket.socket, address: Any) -> bool:
         __tracebackhide__ = True
-        if not self.threads.controls(caller):
+        if not self._is_simulated():
             self.network.note_real_connection(address)
             return False
         if (connection := self.network.connect(address)) is None:
@@ -178,70 +176,70 @@ class Sockets:
             self._remote[sock] = REPLY_SECONDS
             _by_descriptor[sock.fileno()] = sock
 
-    def _listen(self, caller: FrameType, sock: socket.socket, *backlog: int) -> None:
-        self._real["listen"](sock, *backlog)
-        if self.threads.controls(caller) and isinstance(address := sock.getsockname(), tuple):
+    def _listen(self, real: Any, sock: socket.socket, *backlog: int) -> None:
+        real(sock, *backlog)
+        if self._is_simulated() and isinstance(address := sock.getsockname(), tuple):
             self._own_ports.add(address[1])
 
-    def _accept(self, caller: FrameType, sock: socket.socket) -> Any:
+    def _accept(self, real: Any, sock: socket.socket) -> Any:
         __tracebackhide__ = True
-        self._wait_until_readable(caller, sock)
-        return self._real["accept"](sock)
+        self._wait_until_readable(sock)
+        return real(sock)
 
-    def _getpeername(self, caller: FrameType, sock: socket.socket) -> Any:
+    def _getpeername(self, real: Any, sock: socket.socket) -> Any:
         connection = _connections.get(sock)
-        return _real_peer(sock) if connection is None else connection.address
+        return real(sock) if connection is None else connection.address
 
     def _wrap_socket(
-        self, caller: FrameType, context: ssl.SSLContext, sock: Any, *args: Any, **options: Any
+        self, real: Any, context: ssl.SSLContext, sock: Any, *args: Any, **options: Any
     ) -> Any:
         __tracebackhide__ = True
         if sock not in _connections:
-            return self._real["wrap"](context, sock, *args, **options)
+            return real(context, sock, *args, **options)
         self.network.start_tls()
         return sock
 
     # Sending.
 
-    def _send(self, caller: FrameType, sock: socket.socket, data: Any, flags: int = 0) -> Any:
+    def _send(self, real: Any, sock: socket.socket, data: Any, flags: int = 0) -> Any:
         __tracebackhide__ = True
         if (connection := _connections.get(sock)) is None:
-            self._check_peer(caller, sock)
-            return self._real["send"](sock, data, flags)
+            self._check_peer(sock)
+            return real(sock, data, flags)
         connection.send(sent := bytes(data))
         return len(sent)
 
-    def _sendall(self, caller: FrameType, sock: socket.socket, data: Any, flags: int = 0) -> None:
+    def _sendall(self, real: Any, sock: socket.socket, data: Any, flags: int = 0) -> None:
         __tracebackhide__ = True
         if sock in _connections:
-            self._send(caller, sock, data)
+            self._send(real, sock, data)
         else:
-            self._check_peer(caller, sock)
-            self._real["sendall"](sock, data, flags)
+            self._check_peer(sock)
+            real(sock, data, flags)
 
-    def _sendmsg(self, caller: FrameType, sock: socket.socket, buffers: Any, *more: Any) -> Any:
+    def _sendmsg(self, real: Any, sock: socket.socket, buffers: Any, *more: Any) -> Any:
         __tracebackhide__ = True
         if sock in _connections:
-            return self._send(caller, sock, b"".join(buffers))
-        self._check_peer(caller, sock, *more[2:])
-        return self._real["sendmsg"](sock, buffers, *more)
+            return self._send(real, sock, b"".join(buffers))
+        self._check_peer(sock, *more[2:])
+        return real(sock, buffers, *more)
 
-    def _sendto(self, caller: FrameType, sock: socket.socket, *arguments: Any) -> Any:
+    def _sendto(self, real: Any, sock: socket.socket, *arguments: Any) -> Any:
         __tracebackhide__ = True
-        self._check_peer(caller, sock, arguments[-1])
-        return self._real["sendto"](sock, *arguments)
+        self._check_peer(sock, arguments[-1])
+        return real(sock, *arguments)
 
-    def _send_tls(self, caller: FrameType, sock: socket.socket, *arguments: Any) -> Any:
+    def _send_tls(self, real: Any, sock: socket.socket, *arguments: Any) -> Any:
         __tracebackhide__ = True
-        self._check_peer(caller, sock)
-        return self._real["send_tls"](sock, *arguments)
+        self._check_peer(sock)
+        return real(sock, *arguments)
 
-    def _check_peer(self, caller: FrameType, sock: socket.socket, peer: Any = None) -> None:
+    def _check_peer(self, sock: socket.socket, peer: Any = None) -> None:
         """A pool may have connected the socket earlier. One end of a pair has no peer's name."""
         __tracebackhide__ = True
         with suppress(OSError):
             peer = peer or _real_peer(sock)
-        if peer and self.threads.controls(caller):
+        if peer and self._is_simulated():
             own_address = sock.getsockname()
             is_accepted = isinstance(own_address, tuple) and own_address[1] in self._own_ports
             if not is_accepted:
@@ -250,64 +248,54 @@ class Sockets:
 
     # Receiving and closing.
 
-    def _wait_until_readable(self, caller: FrameType, sock: socket.socket) -> None:
+    def _wait_until_readable(self, sock: socket.socket) -> None:
         __tracebackhide__ = True
         if sock in self._remote:
             self._remote[sock] = FURTHER_DATA_SECONDS
-        elif sock in _connections or (sock.fileno() >= 0 and self.threads.controls(caller)):
+        elif sock in _connections or (sock.fileno() >= 0 and self._is_simulated()):
             wanted = {sock.fileno(): POLLIN}
             timeout = sock.gettimeout()
             if not (ready_descriptors(wanted) or self.wait_for(wanted, timeout)):
                 raise BlockingIOError if timeout == 0 else TimeoutError("timed out")
 
-    def _recv(self, caller: FrameType, sock: socket.socket, size: int, flags: int = 0) -> Any:
+    def _recv(self, real: Any, sock: socket.socket, size: int, flags: int = 0) -> Any:
         __tracebackhide__ = True
-        self._wait_until_readable(caller, sock)
+        self._wait_until_readable(sock)
         if (connection := _connections.get(sock)) is None:
-            return self._real["recv"](sock, size, flags)
+            return real(sock, size, flags)
         if connection.error is not None and not connection.received:
             raise connection.error
         is_peek = flags & socket.MSG_PEEK
         return bytes(connection.received[:size]) if is_peek else connection.read(size)
 
     def _recv_into(
-        self, caller: FrameType, sock: socket.socket, buffer: Any, nbytes: int = 0, flags: int = 0
+        self, real: Any, sock: socket.socket, buffer: Any, nbytes: int = 0, flags: int = 0
     ) -> int:
         __tracebackhide__ = True
+        if sock not in _connections:
+            self._wait_until_readable(sock)
+            return int(real(sock, buffer, nbytes, flags))
         view = memoryview(buffer).cast("B")
-        data = self._recv(caller, sock, nbytes or len(view), flags)
+        data = self._recv(socket.SocketType.recv, sock, nbytes or len(view), flags)
         view[: len(data)] = data
         return len(data)
 
-    def _shutdown(self, caller: FrameType, sock: socket.socket, how: int) -> None:
+    def _shutdown(self, real: Any, sock: socket.socket, how: int) -> None:
         if (connection := _connections.get(sock)) is None:
-            self._real["shutdown"](sock, how)
+            real(sock, how)
         elif how != socket.SHUT_WR:
             connection.close()
             connection.deliver(None)  # that is how a program ends another thread's read
 
-    def _close(self, caller: FrameType, sock: socket.socket, *_: Any) -> None:
+    def _close(self, real: Any, sock: socket.socket, *_: Any) -> None:
         if (connection := detach(sock)) is not None:
             connection.close()
-        self._real["_real_close"](sock)
-
-
-def _as_method(replacement: Callable[..., Any]) -> Callable[..., Any]:
-    """Return a method that passes its caller's frame, and then its own arguments."""
-
-    def method(*arguments: Any, **options: Any) -> Any:
-        __tracebackhide__ = True
-        caller = sys._getframe()
-        return replacement(caller.f_back or caller, *arguments, **options)
-
-    return method
+        real(sock)
 
 
 def _patch_resolver(patches: Patches, threads: Threads, network: Network) -> None:
     def patch(function: str, answer: Callable[..., Any]) -> None:
-        real = getattr(socket, function)
-
-        def look_up(host: Any, *arguments: Any, **options: Any) -> Any:
+        def look_up(real: Any, host: Any, *arguments: Any, **options: Any) -> Any:
             __tracebackhide__ = True
             name = host.decode() if isinstance(host, bytes) else host or ""
             address = network.resolve(name) if threads.controls(sys._getframe(1)) else None
@@ -315,7 +303,7 @@ def _patch_resolver(patches: Patches, threads: Threads, network: Network) -> Non
                 return real(host, *arguments, **options)
             return answer(name, address, *arguments, **options)
 
-        patches.set(socket, **{function: look_up})
+        patches.replace(socket, **{function: look_up})
 
     patch("getaddrinfo", _address_info)
     patch("gethostbyname", lambda name, address: address)

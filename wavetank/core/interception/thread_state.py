@@ -12,7 +12,7 @@ import ctypes
 import gc
 import sys
 import threading
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import cache
 from itertools import count
@@ -101,13 +101,12 @@ class ThreadStates:
             real: int = real_thread_id()
             return real if real != home or self.present is None else self.present.ident
 
-        def main_thread() -> threading.Thread:
+        def main_thread(real: Callable[[], threading.Thread]) -> threading.Thread:
             is_simulated = real_thread_id() == home and self.present is not None
-            return self.present.main if self.present and is_simulated else real_main_thread()
+            return self.present.main if self.present and is_simulated else real()
 
-        real_main_thread = threading.main_thread
         patches.redirect(_GET_IDENT, get_ident)
-        patches.set(threading, main_thread=main_thread)
+        patches.replace(threading, main_thread=main_thread)
 
 
 class ThreadState:

@@ -25,19 +25,18 @@ def patch_threads(patches: Patches, threads: Threads) -> None:
     patch_locks(patches, threads)
     _patch_simple_queue(patches, threads)
     is_running: WeakKeyDictionary[Thread, bool] = WeakKeyDictionary({current_thread(): True})
-    real = dict(vars(Thread))
 
-    def start(thread: Thread) -> None:
+    def start(real: Any, thread: Thread) -> None:
         __tracebackhide__ = True
         if not threads.controls(sys._getframe(1)):
-            real["start"](thread)
+            real(thread)
             return
         if thread.ident is not None:
             raise RuntimeError("threads can only be started once")
         is_running[thread] = True
         threads.start_thread(thread, lambda: is_running.update({thread: False}))
 
-    def join(thread: Thread, timeout: float | None = None) -> None:
+    def join(real: Any, thread: Thread, timeout: float | None = None) -> None:
         __tracebackhide__ = True
         if thread is current_thread():
             raise RuntimeError("cannot join current thread")
@@ -45,22 +44,22 @@ def patch_threads(patches: Patches, threads: Threads) -> None:
             seconds = None if timeout is None else max(timeout, 0)
             threads.wait(lambda: not is_running[thread], seconds)
         else:
-            real["join"](thread, timeout)
+            real(thread, timeout)
 
-    def is_alive(thread: Thread) -> bool:
-        return bool(is_running[thread] if thread in is_running else real["is_alive"](thread))
+    def is_alive(real: Any, thread: Thread) -> bool:
+        return bool(is_running[thread] if thread in is_running else real(thread))
 
-    patches.set(Thread, start=start, join=join, is_alive=is_alive)
+    patches.replace(Thread, start=start, join=join, is_alive=is_alive)
 
 
 def _patch_simple_queue(patches: Patches, threads: Threads) -> None:
-    real_get = SimpleQueue.get
-
-    def get(queue: SimpleQueue[Any], block: bool = True, timeout: float | None = None) -> Any:
+    def get(
+        real: Any, queue: SimpleQueue[Any], block: bool = True, timeout: float | None = None
+    ) -> Any:
         __tracebackhide__ = True
         must_wait = block and queue.empty() and threads.controls(sys._getframe(1))
         if must_wait and not threads.wait(lambda: not queue.empty(), timeout):
             raise Empty
-        return real_get(queue, block, timeout)
+        return real(queue, block, timeout)
 
-    patches.set(SimpleQueue, get=get)
+    patches.replace(SimpleQueue, get=get)

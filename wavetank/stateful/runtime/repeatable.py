@@ -23,16 +23,17 @@ def repeatable_randomness(seed: int) -> Iterator[None]:
     """
     entropy = random.Random(seed)
     seeds = random.Random(seed)
-    real_seed = random.Random.seed
 
-    def seed_generator(generator: random.Random, a: Any = None, version: int = 2) -> None:
+    def seed_generator(
+        real: Any, generator: random.Random, a: Any = None, version: int = 2
+    ) -> None:
         is_fresh = a is None and not is_importing(sys._getframe())  # only the first run imports
-        real_seed(generator, seeds.getrandbits(64) if is_fresh else a, version)
+        real(generator, seeds.getrandbits(64) if is_fresh else a, version)
 
     with Patches() as patches:
         patches.callback(random.setstate, random.getstate())
         random.seed(seed)
-        patches.set(random.Random, seed=seed_generator)
+        patches.replace(random.Random, seed=seed_generator)
         patches.set(uuid, os=SimpleNamespace(**vars(os) | {"urandom": entropy.randbytes}))
         patches.set(uuid, _generate_time_safe=None, _last_timestamp=None, _node=1)  # for uuid1
         yield

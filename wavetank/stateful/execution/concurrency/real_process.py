@@ -33,14 +33,13 @@ def patch_process(runtime: Runtime) -> None:
     """Patch the functions until the procedure ends."""
 
     def before(owner: Any, name: str, notice: Callable[[FrameType], object]) -> None:
-        def call(*arguments: Any, **options: Any) -> Any:
+        def call(real: Any, /, *arguments: Any, **options: Any) -> Any:
             __tracebackhide__ = True
-            notice(sys._getframe(1))
+            stand_in = sys._getframe(1)
+            notice(stand_in.f_back or stand_in)
             return real(*arguments, **options)
 
-        if hasattr(owner, name):
-            real = getattr(owner, name)
-            runtime.patches.set(owner, **{name: call})
+        runtime.patches.replace(owner, **{name: call})
 
     def refuse_with_servers(problem: str, caller: FrameType) -> None:
         """The standard library, and modules that are being imported, only probe the platform."""
@@ -66,14 +65,7 @@ def patch_process(runtime: Runtime) -> None:
         if not is_importing(caller):
             runtime.note_work(CERTIFICATES_COST)
 
-    def set_handler(number: int, handler: Any) -> Any:
-        """A client is a process of its own, which gets no signals."""
-        is_client = runtime.is_in_task and runtime.controls(sys._getframe(1))
-        return signal.getsignal(number) if is_client else real_set_handler(number, handler)
-
     process = os.getpid()
-    real_set_handler = signal.signal
-    runtime.patches.set(signal, signal=set_handler)
     before(os, "_exit", partial(refuse_in_task, "os._exit"))
     before(signal, "pthread_kill", partial(refuse_in_task, "signal.pthread_kill"))
     before(subprocess.Popen, "__init__", start_process)

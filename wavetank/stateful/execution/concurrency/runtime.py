@@ -16,17 +16,19 @@ from traceback import walk_tb
 from types import FrameType
 from typing import TYPE_CHECKING, Any, NoReturn, Self
 
-from wavetank.core.interception.event_loop import patch_event_loops
+from wavetank.core.interception.event_loop import DeterministicEventLoop, patch_event_loops
 from wavetank.core.interception.host_names import LOOPBACK, format_address
 from wavetank.core.interception.patches import Patches
 from wavetank.core.interception.polling import patch_polling
 from wavetank.core.interception.sockets import Sockets
+from wavetank.core.interception.thread_pools import ThreadPools
 from wavetank.core.interception.thread_state import ThreadStates, real_thread_id
 from wavetank.core.interception.threads import patch_threads
 from wavetank.stateful.execution.concurrency.finalizers import silence_late_finalizers
 from wavetank.stateful.execution.concurrency.guarded_network import GuardedNetwork
 from wavetank.stateful.execution.concurrency.origins import Origin
 from wavetank.stateful.execution.concurrency.peers import ClientEnd, Peer
+from wavetank.stateful.execution.concurrency.process_signals import patch_signals
 from wavetank.stateful.execution.concurrency.real_process import patch_process
 from wavetank.stateful.execution.concurrency.real_workers import RealWorkers, UnansweredLines
 from wavetank.stateful.execution.concurrency.swallowed import FailedAssertions
@@ -79,6 +81,7 @@ class Runtime(ExitStack):
         self._real_thread = real_thread_id()
         self._connections: list[ClientEnd] = []
         self._coroutines: dict[asyncio.Task[Any], Origin] = {}
+        self._pools = ThreadPools(self)
         self._assertions: FailedAssertions
 
     def __enter__(self) -> Self:
@@ -90,9 +93,11 @@ class Runtime(ExitStack):
         sockets = Sockets(self, self.network)
         sockets.patch(patches)
         patch_threads(patches, self)
+        self._pools.patch(patches)
         patch_polling(patches, sockets)
         patch_event_loops(patches, sockets)
         patch_process(self)
+        patch_signals(self)
         self._assertions = FailedAssertions(patches, self._counts_assertions)
         return self
 
@@ -156,7 +161,7 @@ class Runtime(ExitStack):
 
     def note_task(self, task: asyncio.Task[Any]) -> None:
         """Remember the lines that have created a task of asyncio."""
-        if real_thread_id() == self._real_thread and self._execution.rule_run is self._rule_run:
+        if real_thread_id() == self._real_thread and self._rule_run.has_process:
             self._coroutines[task] = self.origin(sys._getframe(1))
 
     def wait(
@@ -278,14 +283,13 @@ class Runtime(ExitStack):
         return self._assertions.take_unhandled(self._coroutines)
 
     def end_process(self) -> None:
-        """End the tasks and the connections that the procedure has left."""
-        __tracebackhide__ = True
-        if self._rule_run.clients is not None:
-            self._rule_run.clients.close()
+        """Let go of the connections, pools and loops of a procedure whose tasks have ended."""
+        self._pools.forget_workers()
         for connection in self._connections:
             connection.end()
         for coroutine in self._coroutines:
-            vars(coroutine.get_loop())["_exception_handler"] = lambda loop, context: None
+            if isinstance(loop := coroutine.get_loop(), DeterministicEventLoop):
+                loop.abandon()
         self._connections.clear()
         self._coroutines.clear()
 

@@ -9,11 +9,11 @@ from __future__ import annotations
 import sys
 from collections.abc import Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
-from queue import SimpleQueue
-from threading import Semaphore, Thread
+from threading import Thread
 from types import FrameType, ModuleType
 from typing import Any
 
+from wavetank.core.interception.thread_pools import remove_worker
 from wavetank.stateful.runtime.callers import is_program_module
 
 _is_unset: dict[object, dict[str, bool]] = {}
@@ -65,7 +65,7 @@ def forget_thread(thread: Thread, owners: Iterable[Any]) -> list[str]:
     names = []
     for owner in owners:
         if isinstance(owner, ThreadPoolExecutor):
-            _remove_worker(owner, thread)
+            remove_worker(owner, thread)
         elif (was_none := _is_unset.get(owner)) is not None:
             for name in [name for name, value in _attributes(owner) if _holds(value, thread)]:
                 names.append(f"{owner.__name__}.{name}")
@@ -80,10 +80,3 @@ def _holds(value: object, thread: Thread) -> bool:
     if issubclass(type(value), type | ModuleType):
         return False
     return value is thread or any(each is thread for _, each in _attributes(value))
-
-
-def _remove_worker(executor: Any, thread: Thread) -> None:
-    executor._threads.discard(thread)
-    executor._idle_semaphore = Semaphore(0)
-    if not executor._threads:
-        executor._work_queue = SimpleQueue()

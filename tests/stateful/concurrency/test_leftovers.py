@@ -1,0 +1,301 @@
+"""Whatever a program keeps from a run works in later runs, and in ordinary tests."""
+
+import asyncio
+import os
+import queue
+import random
+import select
+import selectors
+import signal
+import socket
+import sys
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
+from functools import partial
+from multiprocessing.pool import ThreadPool
+from types import ModuleType
+
+import pytest
+
+from tests.stateful.concurrency.machines import once
+from tests.support.clock import HANG_SECONDS
+from wavetank.core.errors import BadInput
+from wavetank.core.interception.thread_state import real_thread_id
+from wavetank.core.interrupts import deadlines
+
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(HANG_SECONDS)]
+
+
+def made_in_run(make):
+    return once(lambda self: make())
+
+
+def made_outside(make):
+    return make()
+
+
+anywhere = pytest.mark.parametrize("made", [made_in_run, made_outside])
+
+
+def simulated_seconds(wait):
+    def go(self):
+        began = time.monotonic()
+        wait()
+        return time.monotonic() - began
+
+    return once(go)
+
+
+def kept_select():
+    return partial(select.select, [], [], [])
+
+
+def kept_select_in_class():
+    class Waiter:
+        function = select.select
+
+    return partial(Waiter().function, [], [], [])
+
+
+def kept_poll_function():
+    poll = select.poll
+    return lambda seconds: poll().poll(seconds * 1000)
+
+
+def kept_poll_method():
+    poll = select.poll().poll
+    return lambda seconds: poll(seconds * 1000)
+
+
+def kept_lock():
+    lock = threading.Lock()
+    acquire = lock.acquire
+    release = lock.release
+
+    def wait(seconds):
+        acquire()
+        assert not acquire(timeout=seconds)
+        release()
+
+    return wait
+
+
+def kept_queue():
+    get = queue.SimpleQueue().get
+    return lambda seconds: pytest.raises(queue.Empty, get, timeout=seconds)  # noqa: RUF061
+
+
+def kept_thread_methods():
+    start = threading.Thread.start
+    join = threading.Thread.join
+
+    def wait(seconds):
+        thread = threading.Thread(target=time.sleep, args=[seconds])
+        start(thread)
+        join(thread)
+
+    return wait
+
+
+def kept_socket_method():
+    receive = socket.socket.recv
+
+    def wait(seconds):
+        ours, theirs = socket.socketpair()
+        with ours, theirs, pytest.raises(TimeoutError):
+            ours.settimeout(seconds)
+            receive(ours, 1)
+
+    return wait
+
+
+@pytest.mark.parametrize(
+    "keep",
+    [
+        kept_select,
+        kept_select_in_class,
+        kept_poll_function,
+        kept_poll_method,
+        kept_lock,
+        kept_queue,
+        kept_thread_methods,
+        kept_socket_method,
+    ],
+)
+def test_a_kept_function_waits_in_the_present_run_and_else_really(keep):
+    wait = made_in_run(keep)
+    assert simulated_seconds(partial(wait, 400)) == 400
+    began = time.monotonic()
+    wait(0.01)
+    assert time.monotonic() - began >= 0.009
+    assert simulated_seconds(partial(wait, 400)) == 400
+
+
+@anywhere
+def test_a_selector_works_in_runs_and_outside(made):
+    ours, theirs = socket.socketpair()
+    with made(lambda: selectors.DefaultSelector()) as selector, ours, theirs:
+        selector.register(ours, selectors.EVENT_READ)
+        assert simulated_seconds(lambda: selector.select(400)) == 400
+        theirs.send(b"a")
+        assert [key.fileobj for key, _ in selector.select()] == [ours]
+
+
+def test_a_replacement_that_a_mock_has_restored_too_late_is_harmless(monkeypatch):
+    monkeypatch.setattr(socket, "getaddrinfo", made_in_run(lambda: socket.getaddrinfo))
+    found = socket.getaddrinfo("127.0.0.1", 80)
+    assert made_in_run(lambda: socket.getaddrinfo("127.0.0.1", 80)) == found
+
+
+def test_kept_functions_act_on_the_real_process_after_the_run():
+    system, seed, main_thread = made_in_run(
+        lambda: (os.system, random.Random.seed, threading.main_thread)
+    )
+    assert system("exit 0") == 0
+    assert main_thread() is threading.current_thread()
+
+    def draw():
+        generator = random.Random(0)
+        seed(generator)
+        return generator.random()
+
+    assert made_in_run(draw) == made_in_run(draw) != draw()
+
+
+def test_the_kept_names_of_uvloop_are_real_after_the_run(monkeypatch):
+    uvloop = ModuleType("uvloop")
+    vars(uvloop).update(run=lambda main: "real", Loop=str, new_event_loop=lambda: "real")
+    monkeypatch.setitem(sys.modules, "uvloop", uvloop)
+    run, loop_class = made_in_run(lambda: (uvloop.run, uvloop.Loop))
+    assert (run(None), loop_class()) == ("real", "real")
+    assert simulated_seconds(lambda: run(asyncio.sleep(400))) == 400
+
+
+# Event loops.
+
+
+@anywhere
+def test_a_loop_works_in_runs_and_outside(made):
+    async def back_off(seconds):
+        await asyncio.sleep(seconds)
+        await asyncio.to_thread(time.sleep, seconds)
+
+    with closing(made(asyncio.Runner)) as runner:
+        made(lambda: runner.run(back_off(0.001)))
+        for _ in range(2):
+            assert simulated_seconds(lambda: runner.run(back_off(200))) == 400
+            assert runner.run(back_off(0.001)) is None
+
+
+@anywhere
+def test_a_timer_keeps_its_remaining_time(made):
+    with closing(made(asyncio.new_event_loop)) as loop:
+        rung = loop.create_future()
+        timer = made(lambda: loop.call_later(9_000, rung.set_result, None))
+        assert timer.when() - loop.time() == pytest.approx(9_000, abs=HANG_SECONDS)
+        seconds = simulated_seconds(lambda: loop.run_until_complete(rung))
+        assert seconds == pytest.approx(9_000, abs=HANG_SECONDS)
+
+
+def test_a_loop_reports_errors_again_after_its_run():
+    errors = []
+    with closing(made_in_run(asyncio.new_event_loop)) as loop:
+        loop.set_exception_handler(lambda loop, context: errors.append(context["exception"]))
+        made_in_run(lambda: loop.run_until_complete(asyncio.sleep(1)))
+        loop.call_soon(int, "a")
+        loop.run_until_complete(asyncio.sleep(0))
+    assert [type(each) for each in errors] == [ValueError]
+
+
+# Pools.
+
+
+def run_in(pool, function, *arguments):
+    if isinstance(pool, ThreadPool):
+        return pool.apply(function, arguments)
+    return pool.submit(function, *arguments).result()
+
+
+@anywhere
+@pytest.mark.parametrize("kind", [ThreadPoolExecutor, ThreadPool])
+def test_a_pool_works_in_runs_and_outside(made, kind):
+    with made(partial(kind, 1)) as pool:
+        made(partial(run_in, pool, int))
+        for _ in range(2):
+            assert simulated_seconds(partial(run_in, pool, time.sleep, 400)) == 400
+            assert run_in(pool, real_thread_id) != real_thread_id()
+
+
+def test_a_pool_works_after_a_job_has_ended_the_run():
+    def go(self):
+        self.concurrently(partial(run_in, pool, os._exit, 1))
+
+    with ThreadPoolExecutor(1) as pool:
+        with pytest.raises(BadInput, match="would hit the test's process"):
+            once(go)
+        assert run_in(pool, len, "abc") == 3
+
+
+def test_shutting_down_an_older_pool_waits_for_the_jobs_of_the_run():
+    def use():
+        with pool:
+            pool.submit(time.sleep, 400)
+
+    pool = ThreadPoolExecutor(1)
+    run_in(pool, int)
+    assert simulated_seconds(use) == 400
+    with pytest.raises(RuntimeError, match="shutdown"):
+        pool.submit(int)
+
+
+# Timers and signals.
+
+
+def test_a_finalizer_leaves_no_timer():
+    finalized = []
+
+    class Session:
+        def __del__(self):
+            finalized.append(True)
+            with closing(asyncio.new_event_loop()) as loop, closing(asyncio.sleep(0)) as work:
+                loop.create_task(work)
+            threading.Thread(target=int).start()
+
+    def go(self):
+        threading.Event().wait(1)
+        session = Session()
+        session.cycle = session
+
+    handler = signal.getsignal(signal.SIGALRM)
+    once(go)
+    assert finalized
+    assert (deadlines._alarm.users, signal.getsignal(signal.SIGALRM)) == (0, handler)
+
+
+def test_an_ended_run_begins_no_scheduler():
+    rule_run = once(lambda self: self._wavetank.rule_run)
+    with pytest.raises(BadInput, match="a run of <lambda> that has ended"):
+        rule_run.runtime.wait(bool, 1)
+    assert rule_run.clients is None
+
+
+@pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGALRM, signal.SIGUSR1])
+def test_a_procedures_signal_handler_gets_its_own_signals_until_it_ends(number):
+    def go(self):
+        received = []
+        signal.signal(number, lambda number, frame: received.append(number))
+        signal.raise_signal(number)
+        os.kill(os.getpid(), number)
+        return received
+
+    handler = signal.getsignal(number)
+    assert once(go) == [number, number]
+    assert signal.getsignal(number) == handler
+
+
+def test_a_procedure_sets_no_real_alarm():
+    remaining = signal.getitimer(signal.ITIMER_REAL)[0]
+    made_in_run(lambda: signal.alarm(100_000))
+    assert 0 < signal.getitimer(signal.ITIMER_REAL)[0] <= remaining

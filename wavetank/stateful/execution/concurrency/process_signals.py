@@ -1,0 +1,65 @@
+"""Keeps simulated code from changing how the test's process handles signals, and from its alarm."""
+
+from __future__ import annotations
+
+import os
+import signal
+import sys
+from functools import partial
+from typing import TYPE_CHECKING, Any
+
+from wavetank.core.interrupts.signals import STOP_SIGNALS
+
+if TYPE_CHECKING:
+    from wavetank.stateful.execution.concurrency.runtime import Runtime
+
+_INTERRUPTS = (signal.SIGINT, getattr(signal, "SIGALRM", None), *STOP_SIGNALS)
+"""The signals that must end the test, whichever handler the procedure has."""
+
+
+def patch_signals(runtime: Runtime) -> None:
+    """A client is a process of its own, which gets no signals.
+
+    The procedure's handlers last until it ends. One for an interrupt gets only the signals that the
+    procedure sends to itself. No alarm is set, since it would ring in real time.
+    """
+    patches = runtime.patches
+    built_in = sys.modules["_signal"]  # this reaches a name that was bound earlier
+    own_handlers: dict[int, Any] = {}
+    process = os.getpid()
+
+    def is_simulated() -> bool:
+        return os.getpid() == process and runtime.controls(sys._getframe(2))
+
+    def set_handler(real: Any, number: int, handler: Any) -> Any:
+        if not is_simulated():
+            return real(number, handler)
+        previous = own_handlers.get(number, built_in.getsignal(number))
+        if runtime.is_in_task:
+            return previous
+        if number in _INTERRUPTS:
+            own_handlers[number] = handler
+        elif real(number, handler) is not None:  # else C code had set the previous one
+            patches.callback(real, number, previous)
+        return previous
+
+    def send(real: Any, *arguments: int) -> None:
+        __tracebackhide__ = True
+        *receiver, number = arguments
+        handler = own_handlers.get(number)
+        if callable(handler) and receiver in ([], [process]) and is_simulated():
+            handler(number, sys._getframe(2))
+        else:
+            real(*arguments)
+
+    def set_alarm(no_alarm: object, real: Any, *arguments: float) -> Any:
+        return no_alarm if is_simulated() else real(*arguments)
+
+    patches.replace(built_in, signal=set_handler)
+    patches.replace(os, kill=send)
+    patches.replace(
+        signal,
+        raise_signal=send,
+        alarm=partial(set_alarm, 0),
+        setitimer=partial(set_alarm, (0.0, 0.0)),
+    )
