@@ -96,8 +96,8 @@ class RealClusterGuard:
         earlier = self._guard
         self._guard = self._installed.enter_context(installed_guard(self._first_environment))
         self._is_installed = True
-        if earlier is not None and earlier.refusal is not None:
-            self._guard.note_refusal(earlier.refusal)
+        if earlier is not None and (refusal := earlier.take_refusal()) is not None:
+            self._guard.note_refusal(refusal)
 
     def _uninstall(self) -> None:
         self._is_installed = False
@@ -117,7 +117,9 @@ class RealClusterGuard:
     def _report(self, error: BaseException | None) -> None:
         __tracebackhide__ = True
         if self._guard is not None:
-            self._guard.report(error)
+            from wavetank.stateful.guard.scope import raise_in_place_of
+
+            raise_in_place_of(error, self._guard.take_refusal())
 
 
 def _uses_wavetank(item: Any) -> bool:

@@ -27,6 +27,7 @@ from wavetank.plugin.trace_files import trace_folder_of
 from wavetank.plugin.trace_origins import with_origin
 from wavetank.report.explanation.failures import explain_trace
 from wavetank.report.terminal import brief_trace, format_explanation, format_failed_check
+from wavetank.stateful.runtime.callers import NotSimulated
 
 
 def report_violations(item: pytest.Item, error: BaseException, report: Any) -> None:
@@ -40,7 +41,7 @@ def report_violations(item: pytest.Item, error: BaseException, report: Any) -> N
     report.user_properties = list(item.user_properties)
     text = "\n\n".join(counterexamples)
     if isinstance(error, BadInput) and (
-        isinstance(error, AssertionError)
+        isinstance(error, AssertionError | NotSimulated)
         or getattr(item, "name", "") == "runTest"
         or (not counterexamples and "tank_simulation" in getattr(item, "fixturenames", ()))
     ):

@@ -3,6 +3,7 @@
 import os
 import socket
 import sys
+from contextlib import closing
 from pathlib import Path
 from urllib.parse import urlsplit
 
@@ -25,13 +26,13 @@ def test_nothing_listens_on_the_port_and_nothing_else_can():
     summary_of(lambda self: (urls.append(self.etcd_url), self.put("a", "1")), Etcd)
     url = urlsplit(urls[0])
     assert url.hostname == "127.0.0.1" and url.port not in (2379, 6443)
-    with pytest.raises(ConnectionRefusedError):
-        socket.create_connection((url.hostname, url.port))
+    with closing(socket.SocketType()) as unguarded, pytest.raises(ConnectionRefusedError):
+        unguarded.connect((url.hostname, url.port))
     with socket.socket() as other, pytest.raises(OSError, match="in use"):
         other.bind((url.hostname, url.port))
 
 
-def test_the_default_kubeconfig_is_the_tests_only_during_the_procedure(monkeypatch):
+def test_the_default_kubeconfig_is_the_tests_only_while_it_runs(monkeypatch):
     def read(self):
         assert os.environ["KUBECONFIG"] == self.kubeconfig
         assert self.api_url in Path(self.kubeconfig).read_text()

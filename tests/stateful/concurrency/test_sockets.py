@@ -34,6 +34,7 @@ from tests.stateful.concurrency.machines import (
 from wavetank import KubeConfig
 from wavetank.core.errors import BadInput
 from wavetank.stateful.execution.concurrency import peers, runtime
+from wavetank.stateful.guard.simulated_address import server_port
 from wavetank.stateful.user_code.call_sites import CallName
 
 pytestmark = pytest.mark.slow
@@ -42,9 +43,7 @@ pytestmark = pytest.mark.slow
 @pytest.fixture
 def reserved():
     """An address at which nothing listens."""
-    with socket.socket() as sock:
-        sock.bind(("127.0.0.1", 0))
-        yield sock.getsockname()
+    return "127.0.0.1", server_port()
 
 
 class Hello(http.server.BaseHTTPRequestHandler):
@@ -319,15 +318,16 @@ def test_a_client_cannot_use_an_earlier_connection_or_catch_the_refusal(mock):
             with contextlib.suppress(BaseException):
                 sock.sendall(b"GET / HTTP/1.0\r\n\r\n")
 
-        with socket.create_connection(mock) as sock:
-            self.concurrently(client)
+        self.concurrently(client)
 
-    with pytest.raises(BadInput, match=f"client 1 connects to 127.0.0.1:{mock[1]}"):
+    refusal = pytest.raises(BadInput, match=f"client 1 connects to 127.0.0.1:{mock[1]}")
+    with socket.create_connection(mock) as sock, refusal:
         once(go)
 
 
-def test_a_procedure_is_guarded_only_if_it_has_a_simulated_server(mock, reserved):
-    assert once(lambda self: get(mock)) == b"hello"
+def test_a_procedure_is_guarded_with_and_without_a_simulated_server(mock, reserved):
+    with pytest.raises(BadInput, match="the procedure connects to"):
+        once(lambda self: get(mock))
     with pytest.raises(BadInput, match="the procedure connects to"):
         once(lambda self: serve_register(self, reserved) or get(mock))
 

@@ -12,7 +12,6 @@ from weakref import WeakKeyDictionary
 
 from wavetank.core.interception.host_names import LOOPBACK, format_address, normal_address
 from wavetank.core.interception.thread_state import real_thread_id
-from wavetank.core.interrupts.deadlines import ExternalTimeout
 from wavetank.core.servers.real_programs import served_ports
 from wavetank.stateful.execution.run_status import RunPhase
 from wavetank.stateful.execution.user_clock import present_execution
@@ -25,7 +24,6 @@ from wavetank.stateful.runtime.callers import (
     package_of,
     users_line,
 )
-from wavetank.stateful.runtime.home_kubeconfig import reject_home_kubeconfig
 from wavetank.stateful.uses import Use
 
 if TYPE_CHECKING:
@@ -52,7 +50,6 @@ class Guard:
 
     - ``environments``: the user's, as they were before wavetank changed any variable.
     - ``loaded``: the URLs of the configurations that libraries had loaded by then.
-    - ``refusal``: the first that has not been reported.
     """
 
     def __init__(self, environments: Sequence[Mapping[str, str]], loaded: Sequence[str]) -> None:
@@ -61,7 +58,7 @@ class Guard:
         self._thread = real_thread_id()
         self._clusters: dict[str, UserClusters] = {}
         self._rule_threads: WeakKeyDictionary[threading.Thread, int] = WeakKeyDictionary()
-        self.refusal: NotSimulated | None = None
+        self._refusal: NotSimulated | None = None
 
     @property
     def clusters(self) -> UserClusters:
@@ -198,7 +195,7 @@ class Guard:
     def refuse(self, problem: str) -> NoReturn:
         """End the test with an error for the user's present line, even if that code catches it."""
         __tracebackhide__ = True
-        is_repeated = self.refusal is not None
+        is_repeated = self._refusal is not None
         error = NotSimulated(self.line() + problem)
         self.note_refusal(error)
         execution = present_execution()
@@ -209,20 +206,14 @@ class Guard:
         raise error
 
     def note_refusal(self, error: NotSimulated) -> None:
-        """Keep the first error for :meth:`report`. Any thread may call this."""
-        self.refusal = self.refusal or error
+        """Keep the first error for :meth:`take_refusal`. Any thread may call this."""
+        self._refusal = self._refusal or error
 
-    def report(self, error: BaseException | None) -> None:
-        """Raise a refusal, if there was one, in place of the ``error`` that has followed it."""
-        __tracebackhide__ = True
-        refusal = self.refusal
-        self.refusal = None
-        if isinstance(error, KeyboardInterrupt | ExternalTimeout):
-            return
-        if refusal is not None:
-            raise refusal from None
-        if error is not None:
-            reject_home_kubeconfig(error)
+    def take_refusal(self) -> NotSimulated | None:
+        """Return that error, which the caller must report, and forget it."""
+        refusal = self._refusal
+        self._refusal = None
+        return refusal
 
 
 def _is_in_own_code() -> bool:

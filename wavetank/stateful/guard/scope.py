@@ -10,6 +10,7 @@ from types import FrameType
 from typing import Any
 
 from wavetank.core.interception.patches import Patches
+from wavetank.core.interrupts.deadlines import ExternalTimeout
 from wavetank.stateful.guard.child_processes import ChildProcesses
 from wavetank.stateful.guard.connections import Connections
 from wavetank.stateful.guard.default_cluster import as_default_cluster, loaded_configurations
@@ -21,6 +22,8 @@ from wavetank.stateful.guard.simulated_address import (
     request_outside_procedure,
 )
 from wavetank.stateful.guard.user_clusters import is_served
+from wavetank.stateful.runtime.callers import NotSimulated
+from wavetank.stateful.runtime.home_kubeconfig import reject_home_kubeconfig
 
 _scopes: list[Guard] = []
 """The guard, once for each open scope. Tests on several threads may end in any order."""
@@ -29,16 +32,38 @@ _patches = Patches()
 
 
 @contextmanager
-def guarding() -> Iterator[None]:
-    """Run the user's code of the block under the guard, and raise what the guard has refused."""
+def guarding(refusals: list[NotSimulated] | None = None) -> Iterator[None]:
+    """Run the user's code of the block under the guard, and raise what the guard has refused.
+
+    The blocks of one machine's test share their ``refusals``. After the first, no run begins,
+    because a client that was stopped halfway could fail in another way.
+    """
     __tracebackhide__ = True
+    refusals = [] if refusals is None else refusals
+    if refusals:
+        raise refusals[0]
     with installed_guard() as guard:
+        error = None
         try:
             yield
-        except BaseException as error:
-            guard.report(error)
+        except BaseException as raised:
+            error = raised
             raise
-        guard.report(None)
+        finally:
+            if (refusal := guard.take_refusal()) is not None:
+                refusals.append(refusal)
+            raise_in_place_of(error, next(iter(refusals), None))
+
+
+def raise_in_place_of(error: BaseException | None, refusal: NotSimulated | None) -> None:
+    """Raise a refusal, if there was one, since the ``error`` may only follow from it."""
+    __tracebackhide__ = True
+    if isinstance(error, KeyboardInterrupt | ExternalTimeout):
+        return
+    if refusal is not None:
+        raise refusal from None
+    if error is not None:
+        reject_home_kubeconfig(error)
 
 
 @contextmanager

@@ -46,7 +46,7 @@ def clusters_in(files: Iterable[Path]) -> Iterator[ClusterEntry]:
 def _parse(content: bytes) -> list[ClusterEntry]:
     try:
         # kubectl reads JSON that is indented with tabs, which YAML forbids.
-        entries = list(yaml.safe_load(content.replace(b"\t", b" "))["clusters"])
+        entries = list(next(yaml.safe_load_all(content.replace(b"\t", b" ")), {})["clusters"])
     except (yaml.YAMLError, LookupError, TypeError, ValueError, RecursionError):
         return []
     clusters = []

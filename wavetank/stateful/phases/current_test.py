@@ -30,7 +30,7 @@ _RUNNING_TEST: ContextVar[MachineTest | None] = ContextVar("running_test", defau
 @contextmanager
 def running(test: MachineTest) -> Iterator[MachineTest]:
     """Make the instances that the block constructs belong to this test, under its guard."""
-    with setting(_RUNNING_TEST, test), reading_as(test.options), guarding():
+    with setting(_RUNNING_TEST, test), reading_as(test.options), guarding(test.refusals):
         yield test
 
 

@@ -16,6 +16,9 @@ _HOME_KUBECONFIG = "~/.kube/config"
 def reject_home_kubeconfig(error: BaseException) -> None:
     """Raise ``NotSimulated`` if the error comes from ``open`` or a library that has that path."""
     __tracebackhide__ = True
+    if isinstance(error, BaseExceptionGroup):
+        for member in error.exceptions:
+            reject_home_kubeconfig(member)
     if isinstance(error, AssertionError | BadInput) or not isinstance(error, Exception):
         return
     values = [error.filename] if isinstance(error, OSError) else []

@@ -7,7 +7,6 @@ import select
 import signal
 import ssl
 import subprocess
-import sys
 from collections.abc import Callable
 from functools import partial
 from multiprocessing.process import BaseProcess
@@ -33,13 +32,7 @@ def patch_process(runtime: Runtime) -> None:
     """Patch the functions until the procedure ends."""
 
     def before(owner: Any, name: str, notice: Callable[[FrameType], object]) -> None:
-        def call(real: Any, /, *arguments: Any, **options: Any) -> Any:
-            __tracebackhide__ = True
-            stand_in = sys._getframe(1)
-            notice(stand_in.f_back or stand_in)
-            return real(*arguments, **options)
-
-        runtime.patches.replace(owner, **{name: call})
+        runtime.patches.call_before(owner, name, lambda caller, /, *_, **__: notice(caller))
 
     def refuse_with_servers(problem: str, caller: FrameType) -> None:
         """The standard library, and modules that are being imported, only probe the platform."""

@@ -1,0 +1,284 @@
+"""Under pytest, wavetank's tests are kept from the user's cluster, and all others keep it.
+
+Each session is a new process, because the libraries read their environment at import.
+"""
+
+import re
+import subprocess
+import sys
+from xml.etree import ElementTree
+
+import pytest
+
+from tests.support.stand_ins import leave_own_environment, stand_in, write_users_kubeconfig
+
+pytestmark = pytest.mark.slow
+
+SHIPPED = """
+from kubernetes import client, config
+
+def delete(name):
+    config.load_kube_config()
+    client.CoreV1Api().delete_namespaced_config_map(name, "default")
+
+def create(name):
+    config.load_kube_config()
+    client.CoreV1Api().create_namespaced_config_map("default", {"metadata": {"name": name}})
+"""
+
+AT_IMPORT = """
+from kubernetes import client, config
+
+config.load_kube_config()
+api = client.CoreV1Api()
+"""
+
+START = """
+import pytest
+import shipped
+from wavetank.stateful import RunbookMachine, procedure
+
+class Runs(RunbookMachine):
+    built_in_rules = False
+
+    @procedure
+    def run(self, work=lambda: None):
+        return work()
+"""
+
+
+@pytest.fixture
+def cluster(monkeypatch, tmp_path):
+    leave_own_environment(monkeypatch, tmp_path)
+    (tmp_path / "shipped.py").write_text(SHIPPED)
+    (tmp_path / "at_import.py").write_text(AT_IMPORT)
+    with stand_in() as server:
+        server.kubeconfig = write_users_kubeconfig(tmp_path / ".kube/config", server.url)
+        yield server
+
+
+@pytest.fixture
+def session(tmp_path):
+    """Run tests, and return the text of each failure by the test's name, or "" for a pass."""
+
+    def run(source, *options, before=()):
+        (tmp_path / "test_it.py").write_text(source)
+        command = [*before, sys.executable, "-m", "pytest", "--junitxml=out.xml", *options]
+        done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True)
+        print(done.stdout, done.stderr)
+        results = {}
+        for case in ElementTree.parse(tmp_path / "out.xml").iter("testcase"):
+            problems = [each.text for each in case if each.tag in ("failure", "error")]
+            results[case.get("name")] = results.get(case.get("name"), "") + "".join(problems)
+        return results
+
+    return run
+
+
+PLACES = """
+import at_import
+from hypothesis.stateful import run_state_machine_as_test
+from kubernetes import client
+
+at_import.api.delete_namespaced_config_map("import", "default")
+
+@pytest.fixture(scope="module")
+def wide():
+    shipped.delete("wide-setup")
+    yield
+    shipped.delete("wide-teardown")
+
+@pytest.fixture(scope="module")
+def late():
+    shipped.delete("late")
+
+@pytest.fixture
+def prepares():
+    shipped.delete("leak")
+
+@pytest.fixture
+def cleans_up():
+    yield
+    try:
+        shipped.delete("leak")
+    except Exception:
+        pass
+
+def test_ordinary_first():
+    shipped.delete("ordinary")
+
+def test_setup(prepares, tank_simulation):
+    pass
+
+def test_teardown(cleans_up, tank_simulation, wide):
+    assert tank_simulation().state.objects("Pod")
+
+def test_body(tank_simulation):
+    tank_simulation()
+    shipped.delete("leak")
+
+def test_late_fixtures(request):
+    request.getfixturevalue("tank_simulation")
+    request.getfixturevalue("late")
+    shipped.delete("leak")
+
+def test_own_runner(prepares):
+    run_state_machine_as_test(Runs)
+
+def test_client_of_the_import(tank_simulation):
+    delete = at_import.api.delete_namespaced_config_map
+    tank_simulation(machine=Runs).run(lambda: delete("leak", "default"))
+
+@pytest.fixture
+def settings():
+    shipped.create("a")
+    yield
+    shipped.delete("a")
+
+def test_served(settings, tank_cluster):
+    assert [each.method for each in tank_cluster.requests] == ["POST"]
+
+def test_served_and_client_of_the_import(tank_cluster):
+    at_import.api.delete_namespaced_config_map("leak", "default")
+
+def test_ordinary_last():
+    client.CoreV1Api().delete_namespaced_config_map("default-configuration", "default")
+    at_import.api.delete_namespaced_config_map("client-of-the-import", "default")
+
+def test_last(tank_simulation, wide):
+    assert tank_simulation().state.objects("Pod")
+"""
+
+
+def test_only_wavetanks_tests_and_their_own_fixtures_lose_the_cluster(cluster, session, tmp_path):
+    results = session(START + PLACES)
+    assert cluster.requests == [
+        *("import", "ordinary", "wide-setup", "late"),
+        *("default-configuration", "client-of-the-import", "wide-teardown"),
+    ]
+    for name in ("setup", "teardown", "body", "late_fixtures", "own_runner"):
+        assert re.match(r"shipped.py:6: .* only from a @procedure", results.pop(f"test_{name}"))
+    assert "set tank_default_cluster = true" in results.pop("test_client_of_the_import")
+    assert "pass tank_cluster.kubeconfig" in results.pop("test_served_and_client_of_the_import")
+    assert not any(results.values())
+    assert not (tmp_path / "traces").exists()
+
+
+FIRST_REQUESTS = """
+import lightkube
+from lightkube.resources.core_v1 import ConfigMap
+
+STARTS = []
+
+def create():
+    lightkube.Client().create(ConfigMap.from_dict({"metadata": {"name": "a"}}))
+
+def test_official_client(tank_simulation):
+    STARTS.append("official")
+    cluster = tank_simulation(machine=Runs)
+    cluster.run(lambda: shipped.create("a"))
+    assert cluster.state.get("ConfigMap", "a") and STARTS == ["official"]
+
+@pytest.fixture
+def scaled(tank_simulation):
+    STARTS.append("set up")
+    cluster = tank_simulation(machine=Runs)
+    cluster.kubectl.scale("web", 1)
+    yield cluster
+    STARTS.append("torn down")
+
+def test_after_other_steps(scaled):
+    try:
+        scaled.run(create)
+    except Exception:
+        pass
+    assert scaled.state.get("ConfigMap", "a")
+    assert scaled.state.get("Deployment", "web").spec.replicas == 1
+    assert STARTS[-3:] == ["set up", "torn down", "set up"]
+
+@pytest.fixture
+def prepared(scaled):
+    scaled.run(create)
+    return scaled
+
+def test_in_a_fixture(prepared):
+    assert prepared.state.get("ConfigMap", "a")
+
+def test_without_a_request(scaled):
+    scaled.run(lambda: scaled.run_for(5))
+    assert scaled.state.clock < 1000
+
+def test_a_failure_is_a_counterexample(scaled):
+    scaled.run(create)
+    assert not scaled.state.get("ConfigMap", "a")
+"""
+
+
+def test_the_first_request_of_a_plain_tests_procedure_is_enough(cluster, session, tmp_path):
+    results = session(START + FIRST_REQUESTS)
+    assert "api.create(configmaps/a" in results.pop("test_a_failure_is_a_counterexample")
+    assert len(results) == 4 and not any(results.values())
+    assert len(list(tmp_path.glob("traces/served-*.json"))) == 1
+    assert not cluster.requests
+
+
+CONFIGURED_AT_IMPORT = """
+import at_import
+from kubernetes import client, config
+
+class Creates(RunbookMachine):
+    built_in_rules = False
+    vary = ()
+
+    @procedure
+    def create(self):
+        at_import.api.create_namespaced_config_map("default", {"metadata": {"name": "a"}})
+        assert not self.state.get("ConfigMap", "a")
+
+TestCreates = Creates.TestCase
+
+def test_ordinary():
+    shipped.delete("leak")
+
+def test_own_path(tank_simulation):
+    config.load_kube_config("users")
+    client.CoreV1Api().delete_namespaced_config_map("leak", "default")
+"""
+
+
+@pytest.mark.parametrize("options", [(), ("-n", "1")], ids=["alone", "xdist"])
+def test_one_setting_makes_the_simulation_the_default_at_import(
+    cluster, session, tmp_path, monkeypatch, wavetank, options
+):
+    monkeypatch.setenv("KUBECONFIG", str(cluster.kubeconfig.rename(tmp_path / "users")))
+    (tmp_path / "pytest.ini").write_text("[pytest]\ntank_default_cluster = true\n")
+    (tmp_path / "conftest.py").write_text("import at_import\n")
+    results = session(START + CONFIGURED_AT_IMPORT, *options)
+    assert "api.create(configmaps/a" in results["runTest"]
+    assert "only from a @procedure" in results["test_ordinary"]
+    assert "your real cluster from KUBECONFIG" in results["test_own_path"]
+    (trace,) = tmp_path.glob("traces/*.json")
+    command = [sys.executable, "-m", "wavetank", "replay", trace, "--with", "test_it.py"]
+    assert subprocess.run(command, cwd=tmp_path, capture_output=True).returncode == 1
+    assert not cluster.requests
+
+
+UNDER_SERVE = """
+import os
+
+def test_ordinary():
+    shipped.create("a")
+
+def test_plain(tank_simulation):
+    cluster = tank_simulation(machine=Runs)
+    shipped.delete("a")
+    assert os.environ["KUBERNETES_SERVICE_HOST"]
+    cluster.run(lambda: shipped.create("b"))
+    assert cluster.state.get("ConfigMap", "b")
+"""
+
+
+def test_the_cluster_of_serve_is_not_the_users(cluster, session):
+    serve = (sys.executable, "-m", "wavetank", "serve", "--tls", "--")
+    assert session(START + UNDER_SERVE, before=serve) == {"test_ordinary": "", "test_plain": ""}
+    assert not cluster.requests

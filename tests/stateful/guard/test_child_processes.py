@@ -1,0 +1,78 @@
+"""A child process gets the simulation's kubeconfig, and its request there is an error."""
+
+import os
+import subprocess
+import sys
+
+import pytest
+
+from tests.stateful.concurrency import machines
+from tests.stateful.concurrency.machines import once, summary_of
+from tests.support.real_programs import require_program
+from tests.support.stand_ins import write_users_kubeconfig
+from wavetank.stateful.guard.scope import guarding
+from wavetank.stateful.runtime.callers import NotSimulated
+
+pytestmark = pytest.mark.slow
+
+CHILD = r"test_child_processes.py:\d+: a child process .* tank_cluster"
+
+
+@pytest.fixture
+def delete():
+    return [require_program("kubectl"), "delete", "--raw", "/api/v1/namespaces/default"]
+
+
+@pytest.mark.parametrize("check", [True, False])
+def test_kubectl_in_a_procedure_is_neither_a_pass_nor_a_counterexample(cluster, delete, check):
+    def go(self):
+        subprocess.run(delete, check=check, capture_output=True)
+        self.run_for(1)
+
+    with pytest.raises(NotSimulated, match=CHILD):
+        summary_of(go, machines.Kube)
+
+
+def test_an_environment_of_its_own_gets_the_default_too(cluster, delete, monkeypatch):
+    monkeypatch.setenv("KUBECONFIG", str(cluster.kubeconfig))
+    for environment in (dict(os.environ), {"HOME": os.environ["HOME"]}):
+        with pytest.raises(NotSimulated, match=CHILD), guarding():
+            done = subprocess.run(delete, env=environment, capture_output=True, text=True)
+        assert "wavetank: a child process" in done.stderr
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "{kubectl} --kubeconfig ~/.kube/config",
+        '{kubectl} --kubeconfig="$HOME/.kube/config"',
+        "KUBECONFIG={file} {kubectl}",
+        "{kubectl} --server {url}",
+    ],
+)
+@pytest.mark.parametrize(
+    "run", [lambda text: os.system(text), lambda text: subprocess.run(text, shell=True)]
+)
+def test_a_command_that_names_the_cluster_is_not_started(cluster, delete, command, run):
+    text = command.format(kubectl=" ".join(delete), file=cluster.kubeconfig, url=cluster.url)
+    with pytest.raises(NotSimulated, match=r"starts a process for .* real cluster"), guarding():
+        run(text)
+
+
+def test_a_procedure_must_allow_the_server_of_another_kubeconfig(server, delete, tmp_path):
+    def go(self, *allowed):
+        self.allow_connections(*allowed)
+        subprocess.run([*delete, "--kubeconfig", file], check=True, capture_output=True)
+
+    file = write_users_kubeconfig(tmp_path / "mock", server.url)
+    with pytest.raises(NotSimulated, match="allow_connections"):
+        once(go)
+    assert not server.requests
+    once(lambda self: go(self, server.url))
+    assert server.requests == ["default"]
+
+
+def test_a_process_without_requests_runs(cluster):
+    with guarding():
+        command = iter([sys.executable, "-c", "import os; print(os.environ['NAME'])"])
+        assert subprocess.check_output(command, env={b"NAME": b"value"}) == b"value\n"
