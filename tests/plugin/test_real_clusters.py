@@ -156,6 +156,7 @@ def test_only_wavetanks_tests_and_their_own_fixtures_lose_the_cluster(cluster, s
         *("import", "ordinary", "wide-setup", "late"),
         *("default-configuration", "client-of-the-import", "wide-teardown"),
     ]
+    assert re.search(r"called from test_it.py:\d+$", results["test_body"], re.MULTILINE)
     for name in ("setup", "teardown", "body", "late_fixtures", "own_runner"):
         assert re.match(r"shipped.py:6: .* only from a @procedure", results.pop(f"test_{name}"))
     assert "set tank_default_cluster = true" in results.pop("test_client_of_the_import")

@@ -138,7 +138,7 @@ def _names_machine(item: Any) -> bool:
 
     names = (name for code in with_nested_code(function.__code__) for name in code.co_names)
     parameters = item.callspec.params.values() if hasattr(item, "callspec") else ()
-    values = (*map(function.__globals__.get, names), *parameters)
+    values: tuple[Any, ...] = (*map(function.__globals__.get, names), *parameters)
     return any(issubclass(type(each), type) and base in each.__mro__ for each in values)
 
 
@@ -147,7 +147,7 @@ def _serve_first(item: Any) -> None:
 
     It keeps its place if a project has overridden it, or if a fixture has yet to write its files.
     """
-    names = getattr(item, "fixturenames", ())
+    names: list[str] = getattr(item, "fixturenames", [])
     if "tank_cluster" not in names:
         return
     definitions = item._fixtureinfo.name2fixturedefs

@@ -1,8 +1,11 @@
 """A child process gets the simulation's kubeconfig, and its request there is an error."""
 
+import multiprocessing
 import os
 import subprocess
 import sys
+from concurrent.futures import ProcessPoolExecutor
+from urllib.request import urlopen
 
 import pytest
 
@@ -76,3 +79,43 @@ def test_a_process_without_requests_runs(cluster):
     with guarding():
         command = iter([sys.executable, "-c", "import os; print(os.environ['NAME'])"])
         assert subprocess.check_output(command, env={b"NAME": b"value"}) == b"value\n"
+
+
+def fork_and_execute(command, environment):
+    if (child := os.fork()) == 0:
+        try:
+            os.execve(command[0], command, environment)
+        finally:
+            os._exit(1)
+    os.waitpid(child, 0)
+
+
+def spawn(command, environment):
+    os.waitpid(os.posix_spawn(command[0], command, environment), 0)
+
+
+@pytest.mark.parametrize("start", [fork_and_execute, spawn])
+def test_a_start_without_subprocess_is_checked_too(cluster, delete, start):
+    environment = dict(os.environ)
+    with pytest.raises(NotSimulated, match=CHILD), guarding():
+        start(delete, environment)
+    with pytest.raises(NotSimulated, match="starts a process for"), guarding():
+        start([*delete, f"--kubeconfig={cluster.kubeconfig}"], environment)
+
+
+def test_the_refusal_in_a_fork_fails_the_test(cluster):
+    with pytest.raises(NotSimulated, match="your real cluster"), guarding():
+        child = multiprocessing.get_context("fork").Process(target=urlopen, args=(cluster.url,))
+        child.start()
+        child.join()
+
+
+def test_a_fork_server_passes_on_no_environment_of_another_test(cluster):
+    def kubeconfig_of_worker():
+        with ProcessPoolExecutor(1, multiprocessing.get_context("forkserver")) as pool:
+            return pool.submit(os.getenv, "KUBECONFIG").result()
+
+    for _ in range(2):
+        with guarding():
+            assert kubeconfig_of_worker() == os.environ["KUBECONFIG"]
+        assert kubeconfig_of_worker() is None

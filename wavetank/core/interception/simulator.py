@@ -49,11 +49,5 @@ class Network(Protocol):
     def connect(self, address: Any) -> BufferedConnection | None:
         """Return a connection to an address, or None for a real one."""
 
-    def note_real_connection(self, address: Any) -> None:
-        """Record that code which is not simulated connects to an address."""
-
-    def check_destination(self, address: Any) -> None:
-        """Allow data to be sent through a real socket."""
-
     def start_tls(self) -> None:
         """Allow a simulated connection to go on in plain text, although its client wants TLS."""

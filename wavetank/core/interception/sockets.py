@@ -162,7 +162,6 @@ class Sockets:
     def _connect_simulated(self, sock: socket.socket, address: Any) -> bool:
         __tracebackhide__ = True
         if not self._is_simulated():
-            self.network.note_real_connection(address)
             return False
         if (connection := self.network.connect(address)) is None:
             self._expect_reply(sock, address)
@@ -204,7 +203,7 @@ class Sockets:
     def _send(self, real: Any, sock: socket.socket, data: Any, flags: int = 0) -> Any:
         __tracebackhide__ = True
         if (connection := _connections.get(sock)) is None:
-            self._check_peer(sock)
+            self._note_peer(sock)
             return real(sock, data, flags)
         connection.send(sent := bytes(data))
         return len(sent)
@@ -214,27 +213,27 @@ class Sockets:
         if sock in _connections:
             self._send(real, sock, data)
         else:
-            self._check_peer(sock)
+            self._note_peer(sock)
             real(sock, data, flags)
 
     def _sendmsg(self, real: Any, sock: socket.socket, buffers: Any, *more: Any) -> Any:
         __tracebackhide__ = True
         if sock in _connections:
             return self._send(real, sock, b"".join(buffers))
-        self._check_peer(sock, *more[2:])
+        self._note_peer(sock, *more[2:])
         return real(sock, buffers, *more)
 
     def _sendto(self, real: Any, sock: socket.socket, *arguments: Any) -> Any:
         __tracebackhide__ = True
-        self._check_peer(sock, arguments[-1])
+        self._note_peer(sock, arguments[-1])
         return real(sock, *arguments)
 
     def _send_tls(self, real: Any, sock: socket.socket, *arguments: Any) -> Any:
         __tracebackhide__ = True
-        self._check_peer(sock)
+        self._note_peer(sock)
         return real(sock, *arguments)
 
-    def _check_peer(self, sock: socket.socket, peer: Any = None) -> None:
+    def _note_peer(self, sock: socket.socket, peer: Any = None) -> None:
         """A pool may have connected the socket earlier. One end of a pair has no peer's name."""
         __tracebackhide__ = True
         with suppress(OSError):
@@ -243,7 +242,6 @@ class Sockets:
             own_address = sock.getsockname()
             is_accepted = isinstance(own_address, tuple) and own_address[1] in self._own_ports
             if not is_accepted:
-                self.network.check_destination(peer)
                 self._expect_reply(sock, peer)
 
     # Receiving and closing.

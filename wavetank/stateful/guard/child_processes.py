@@ -1,7 +1,7 @@
 """Keeps the child processes of a test from real clusters, as far as their start shows.
 
-A child has no guard of its own. It inherits the simulation's kubeconfig, but no simulated server
-can answer it. So a real listener rejects its requests, and the test ends with an error.
+Only a fork has the guard. Any other child inherits the simulation's kubeconfig, but no simulated
+server can answer it. So a real listener rejects its requests, and the test ends with an error.
 """
 
 from __future__ import annotations
@@ -14,6 +14,7 @@ import subprocess
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import ExitStack, suppress
 from inspect import signature
+from multiprocessing import context
 from multiprocessing.process import BaseProcess
 from threading import Event, Thread
 from traceback import walk_stack
@@ -25,7 +26,11 @@ from wavetank.core.interception.threads import join_really, start_really
 from wavetank.stateful.guard.addresses import address_of_url
 from wavetank.stateful.guard.default_cluster import SERVER_VARIABLES
 from wavetank.stateful.guard.guard import Guard
-from wavetank.stateful.guard.simulated_address import is_server_address, listen_on_server_port
+from wavetank.stateful.guard.simulated_address import (
+    FORKED_REFUSAL,
+    is_server_address,
+    listen_on_server_port,
+)
 from wavetank.stateful.guard.user_clusters import clusters_in, files_of
 from wavetank.stateful.runtime.callers import (
     NotSimulated,
@@ -35,6 +40,8 @@ from wavetank.stateful.runtime.callers import (
 )
 
 _POPEN_SIGNATURE = signature(subprocess.Popen.__init__)
+
+_STARTS_WITH_ENVIRONMENT = ("execve", "posix_spawn", "posix_spawnp")
 
 _KUBECONFIG_ARGUMENT = re.compile(r"""(?i)kube-?config[=\s]+["']?([^\s"';|&]+)""")
 _URL = re.compile(r"""https?://[^\s"',;|&]+""")
@@ -55,14 +62,29 @@ class ChildProcesses(ExitStack):
     def __init__(self, guard: Guard) -> None:
         super().__init__()
         self._guard = guard
-        self._line: str | None = None
+        self._error: NotSimulated | None = None
         self._is_closed = Event()
 
     def patch(self, patches: Patches) -> None:
         """Notice each start."""
         patches.replace(subprocess.Popen, __init__=self._start_popen)
-        patches.call_before(os, "system", self._before_start)
+        patches.replace(os, **dict.fromkeys(_STARTS_WITH_ENVIRONMENT, self._execute))
+        patches.call_before(os, "execv", lambda caller, _, words: self._before_start(caller, words))
+        for name in ("system", "fork", "forkpty"):
+            patches.call_before(os, name, self._before_start)
         patches.call_before(BaseProcess, "start", lambda caller, _: self._before_start(caller))
+        if hasattr(context, "ForkServerProcess"):  # its server keeps its first environment for good
+            patches.set(context.ForkServerProcess, _Popen=vars(context.SpawnProcess)["_Popen"])
+
+    def _execute(
+        self, real: Callable[..., Any], /, path: Any, argv: Any, env: Any, **options: Any
+    ) -> Any:
+        __tracebackhide__ = True
+        caller = calling_frame()
+        if env is not None and is_called_by_user(caller):
+            env = self._with_default_cluster(env)
+        self._before_start(caller, argv, env)
+        return real(path, argv, env, **options)
 
     def _start_popen(self, real: Callable[..., None], /, *arguments: Any, **options: Any) -> None:
         __tracebackhide__ = True
@@ -117,8 +139,8 @@ class ChildProcesses(ExitStack):
 
     def _listen(self) -> None:
         """Answer the children's requests from now on. An error has the line of the latest start."""
-        is_first = self._line is None
-        self._line = self._guard.line()
+        is_first = self._error is None
+        self._error = self._guard.error_here(_PROBLEM)
         if is_first:
             listener = self.enter_context(listen_on_server_port())
             listener.settimeout(_ACCEPT_SECONDS)
@@ -130,10 +152,18 @@ class ChildProcesses(ExitStack):
     def _reject_requests(self, listener: socket.socket) -> None:
         while not self._is_closed.is_set():
             with suppress(OSError), listener.accept()[0] as connection:
-                self._guard.note_refusal(NotSimulated(f"{self._line}{_PROBLEM}"))
                 connection.settimeout(_READ_SECONDS)
-                connection.recv(2**16)
+                request = b""
+                with suppress(OSError):
+                    request = connection.recv(2**16)
+                self._guard.note_refusal(self._error_for(request))
                 connection.sendall(_rejection())
+
+    def _error_for(self, request: bytes) -> NotSimulated:
+        if request.startswith(FORKED_REFUSAL):
+            return NotSimulated(request.removeprefix(FORKED_REFUSAL).decode(errors="replace"))
+        assert self._error is not None
+        return self._error
 
 
 def _text_of(command: Any) -> str:

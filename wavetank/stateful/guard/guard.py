@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import sys
 import threading
 from collections.abc import Mapping, Sequence
 from types import FrameType
@@ -13,27 +12,26 @@ from weakref import WeakKeyDictionary
 from wavetank.core.interception.host_names import LOOPBACK, format_address, normal_address
 from wavetank.core.interception.thread_state import real_thread_id
 from wavetank.core.servers.real_programs import served_ports
+from wavetank.stateful.execution.concurrency.runtime import STRAY_REQUEST
 from wavetank.stateful.execution.run_status import RunPhase
 from wavetank.stateful.execution.user_clock import present_execution
 from wavetank.stateful.guard.addresses import find_address
-from wavetank.stateful.guard.simulated_address import OUTSIDE_PROCEDURE, is_server_address
+from wavetank.stateful.guard.refusal_text import at_present_line
+from wavetank.stateful.guard.simulated_address import (
+    OUTSIDE_PROCEDURE,
+    is_server_address,
+    tell_parent,
+)
 from wavetank.stateful.guard.user_clusters import UserClusters, is_served
 from wavetank.stateful.runtime.callers import (
     NotSimulated,
     is_called_by_user,
     package_of,
-    users_line,
 )
 from wavetank.stateful.uses import Use
 
 if TYPE_CHECKING:
     from wavetank.stateful.execution.execution import Execution
-
-_STRAY_REQUEST = (
-    "a request to the simulated server cannot be simulated: it comes from an invariant, from the "
-    "condition of run_until, or from a thread that was started before the procedure; read "
-    "self.state there, and create the library's client in the procedure"
-)
 
 _BEFORE_SERVED_CLUSTER = (
     "this client was configured while the served cluster was not the default one; "
@@ -55,6 +53,7 @@ class Guard:
     def __init__(self, environments: Sequence[Mapping[str, str]], loaded: Sequence[str]) -> None:
         self.environments = environments
         self._loaded = loaded
+        self._process = os.getpid()
         self._thread = real_thread_id()
         self._clusters: dict[str, UserClusters] = {}
         self._rule_threads: WeakKeyDictionary[threading.Thread, int] = WeakKeyDictionary()
@@ -98,7 +97,7 @@ class Guard:
             return
         runtime = execution.rule_run and execution.rule_run.runtime
         is_wavetanks = _is_served_here(address) or normal_address(address) in self.clusters.served
-        if is_wavetanks and not (runtime and runtime.is_guarded):
+        if is_wavetanks and not (runtime and runtime.needs_schedule):
             return
         name = format_address(address)
         self._refuse_action(
@@ -116,13 +115,13 @@ class Guard:
             has_served = is_served(os.environ.get("KUBECONFIG", ""))
             self.refuse(_BEFORE_SERVED_CLUSTER if has_served else OUTSIDE_PROCEDURE)
         if execution.setup.has_address or not _is_in_own_code():
-            self.refuse(_STRAY_REQUEST)
+            self.refuse(STRAY_REQUEST)
         if execution.options.model == "raft":
             self.refuse("Raft has no server for libraries; use EtcdMachine or RunbookMachine")
         execution.uses.require(Use.ADDRESS)  # the test then starts again, with a server
         rule_run.stop(
-            NotSimulated(
-                f"{self.line()}this instance has no server for libraries; start it from a test "
+            self.error_here(
+                "this instance has no server for libraries; start it from a test "
                 "of pytest, or read self.kubeconfig in one of its methods"
             )
         )
@@ -150,21 +149,11 @@ class Guard:
         if self.rule_of(caller) is not None:
             self._rule_threads[thread] = self._starter() or real_thread_id()
 
-    def line(self) -> str:
-        """Return the user's line that is running, such as ``test_lock.py:12: ``.
-
-        A library's thread has none, but the test's own thread is usually waiting for it.
-        """
-        execution = present_execution()
-        runtime = execution and execution.rule_run and execution.rule_run.runtime
-        if runtime and _is_in_own_code():
-            return runtime.users_line()
-        caller = sys._getframe(1)
-        if not is_called_by_user(_first_foreign_frame(caller)):
-            caller = sys._current_frames().get(self._thread, caller)
-        return users_line(caller)
-
     # Refusals.
+
+    def error_here(self, problem: str) -> NotSimulated:
+        """Return the error for what the user's present line does."""
+        return NotSimulated(at_present_line(problem, self._thread))
 
     def refuse_cluster(self, action: str) -> NoReturn:
         """Refuse a way to a real cluster, and say how the code gets the test's cluster instead."""
@@ -196,8 +185,10 @@ class Guard:
         """End the test with an error for the user's present line, even if that code catches it."""
         __tracebackhide__ = True
         is_repeated = self._refusal is not None
-        error = NotSimulated(self.line() + problem)
+        error = self.error_here(problem)
         self.note_refusal(error)
+        if os.getpid() != self._process:
+            tell_parent(str(error))
         execution = present_execution()
         if execution and execution.rule_run and _is_in_own_code():
             execution.rule_run.stop(error)
@@ -232,9 +223,3 @@ def _as_named(address: Any) -> Any:
     if runtime and isinstance(address, tuple):
         return runtime.network.names.name_of(address[0]), address[1]
     return address
-
-
-def _first_foreign_frame(frame: FrameType) -> FrameType:
-    while package_of(frame) == "wavetank" and frame.f_back is not None:
-        frame = frame.f_back
-    return frame

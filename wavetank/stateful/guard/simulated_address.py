@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+import atexit
+import os
 import socket
+from contextlib import closing, suppress
 from functools import cache
 from pathlib import Path
-from tempfile import TemporaryDirectory
+from shutil import rmtree
+from tempfile import mkdtemp
 from types import FrameType
 from typing import Any
 
@@ -15,7 +19,12 @@ from wavetank.stateful.runtime.callers import NotSimulated, users_line
 
 _PORTS_OF_REAL_SERVERS = (2379, 6443)
 
+_PARENT_SECONDS = 10
+
 _SHARE_PORT = getattr(socket, "SO_REUSEPORT", socket.SO_REUSEADDR)
+
+FORKED_REFUSAL = b"refused: "
+"""How a message of :func:`tell_parent` begins, unlike any request."""
 
 OUTSIDE_PROCEDURE = (
     "a library reaches the simulated server only from a @procedure; "
@@ -30,12 +39,14 @@ def _reserved_socket() -> socket.SocketType:
         reserved = socket.SocketType()
         reserved.bind((LOOPBACK, 0))
         if reserved.getsockname()[1] not in _PORTS_OF_REAL_SERVERS:
+            atexit.register(reserved.close)
             return reserved
         reserved.close()
 
 
+@cache
 def server_port() -> int:
-    """Return the port."""
+    """Return the port, also in a fork that has closed its descriptors."""
     port: int = _reserved_socket().getsockname()[1]
     return port
 
@@ -60,16 +71,26 @@ def listen_on_server_port() -> socket.socket:
     return listener
 
 
-@cache
-def _folder() -> TemporaryDirectory[str]:
-    """Return a folder that lasts as long as this process."""
-    return TemporaryDirectory(prefix="wavetank-")
+def tell_parent(refusal: str) -> None:
+    """In a fork, pass a refusal to the test's process, if that listens. Wait until it has it."""
+    with suppress(OSError), closing(socket.SocketType()) as unguarded:
+        unguarded.settimeout(_PARENT_SECONDS)
+        unguarded.connect((LOOPBACK, server_port()))
+        unguarded.sendall(FORKED_REFUSAL + refusal.encode(errors="replace"))
+        unguarded.recv(1)
 
 
 @cache
 def kubeconfig_file() -> str:
-    """Return the path of a kubeconfig for :func:`server_url`."""
-    return str(write_kubeconfig(Path(_folder().name, "kubeconfig"), server_url()))
+    """Return the path of a kubeconfig for :func:`server_url`. It lasts as long as this process."""
+    folder = Path(mkdtemp(prefix="wavetank-"))
+    atexit.register(_remove_own_folder, folder, os.getpid())
+    return str(write_kubeconfig(folder / "kubeconfig", server_url()))
+
+
+def _remove_own_folder(folder: Path, owner: int) -> None:
+    if os.getpid() == owner:  # a fork inherits the handlers of its parent
+        rmtree(folder, ignore_errors=True)
 
 
 def request_outside_procedure(caller: FrameType) -> NotSimulated:

@@ -46,7 +46,8 @@ def clusters_in(files: Iterable[Path]) -> Iterator[ClusterEntry]:
 def _parse(content: bytes) -> list[ClusterEntry]:
     try:
         # kubectl reads JSON that is indented with tabs, which YAML forbids.
-        entries = list(next(yaml.safe_load_all(content.replace(b"\t", b" ")), {})["clusters"])
+        document, *_ = yaml.safe_load_all(content.replace(b"\t", b" "))
+        entries = list(document["clusters"])
     except (yaml.YAMLError, LookupError, TypeError, ValueError, RecursionError):
         return []
     clusters = []

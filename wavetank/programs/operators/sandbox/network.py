@@ -83,12 +83,6 @@ class _OperatorNetwork:
             raise
         return scheduler.connect()
 
-    def note_real_connection(self, address: Any) -> None:
-        """There is none."""
-
-    def check_destination(self, address: Any) -> None:
-        """The audit hook refuses a datagram."""
-
     def start_tls(self) -> None:
         if not self._scheduler.skips_tls:
             raise OSError(ECONNREFUSED, "the simulator supports only plain HTTP")

@@ -25,12 +25,12 @@ from wavetank.core.interception.thread_pools import ThreadPools
 from wavetank.core.interception.thread_state import ThreadStates, real_thread_id
 from wavetank.core.interception.threads import patch_threads
 from wavetank.stateful.execution.concurrency.finalizers import silence_late_finalizers
-from wavetank.stateful.execution.concurrency.guarded_network import GuardedNetwork
 from wavetank.stateful.execution.concurrency.origins import Origin
 from wavetank.stateful.execution.concurrency.peers import ClientEnd, Peer
 from wavetank.stateful.execution.concurrency.process_signals import patch_signals
 from wavetank.stateful.execution.concurrency.real_process import patch_process
 from wavetank.stateful.execution.concurrency.real_workers import RealWorkers, UnansweredLines
+from wavetank.stateful.execution.concurrency.simulated_network import SimulatedNetwork
 from wavetank.stateful.execution.concurrency.swallowed import FailedAssertions
 from wavetank.stateful.execution.concurrency.tasks import Task, TaskKind
 from wavetank.stateful.execution.concurrency.thread_owners import (
@@ -54,6 +54,12 @@ if TYPE_CHECKING:
 CALLS_USERS_FUNCTIONS = True
 """Gives a library's thread simulated time."""
 
+STRAY_REQUEST = (
+    "a request to a simulated server cannot be simulated: it comes from an invariant, from the "
+    "condition of run_until, or from a thread that was started before the procedure; read "
+    "self.state there, and create the library's client in the procedure"
+)
+
 CONNECTION_COST = 30
 THREAD_COST = 6
 WAIT_COST = 1
@@ -72,7 +78,7 @@ class Runtime(ExitStack):
     def __init__(self, execution: Execution[Any], rule_run: RuleRun) -> None:
         super().__init__()
         self.patches = Patches()
-        self.network = GuardedNetwork(self, execution.allowed_addresses)
+        self.network = SimulatedNetwork(self, execution.allowed_addresses)
         self.numbers: Counter[str] = Counter()
         self.stale_variables: list[str] = []
         self.real_workers = RealWorkers(execution.test.state_of(UnansweredLines))
@@ -125,8 +131,8 @@ class Runtime(ExitStack):
         return self._rule_run.running_clients is not None
 
     @property
-    def is_guarded(self) -> bool:
-        """Whether the caller may use no real address, unless the test allows it."""
+    def needs_schedule(self) -> bool:
+        """Whether the search counts on controlling the caller's requests, to find their races."""
         clients = self._rule_run.running_clients
         is_client = clients is not None and clients.present.client != 0
         return is_client or bool(self.network.servers)
@@ -182,7 +188,7 @@ class Runtime(ExitStack):
         __tracebackhide__ = True
         is_own = self.is_in_task or self._rule_run.is_in_own_code
         if real_thread_id() != self._real_thread or not is_own:
-            raise NotSimulated(_stray_connection("a simulated server"))
+            raise NotSimulated(STRAY_REQUEST)
 
     def start(self, function: Callable[[], object]) -> None:
         """Start a daemon thread of the running client."""
@@ -238,11 +244,6 @@ class Runtime(ExitStack):
         if (patches := patches_of_test()) is not None:
             silence_late_finalizers(patches)
 
-    def connect(self, address: Any) -> ClientEnd | None:
-        """Return a connection to a simulated server, or None if a real one is allowed."""
-        __tracebackhide__ = True
-        return self.network.connect(address)
-
     def open(
         self, serve: Callable[[Peer], object], address: tuple[str, int] = (LOOPBACK, 0)
     ) -> ClientEnd:
@@ -278,8 +279,6 @@ class Runtime(ExitStack):
 
     def hidden_failure(self) -> BaseException | None:
         """Return an error that the user's code has not seen, and that explains any later one."""
-        if address := self.network.stray_connection:
-            return NotSimulated(_stray_connection(address))
         return self._assertions.take_unhandled(self._coroutines)
 
     def end_process(self) -> None:
@@ -292,11 +291,3 @@ class Runtime(ExitStack):
                 loop.abandon()
         self._connections.clear()
         self._coroutines.clear()
-
-
-def _stray_connection(server: str) -> str:
-    return (
-        f"a request to {server} cannot be simulated: it comes from an invariant, from the "
-        "condition of run_until, or from a thread that was started before the procedure; read "
-        "self.state there, and create the library's client in the procedure"
-    )

@@ -20,19 +20,18 @@ if TYPE_CHECKING:
     from wavetank.stateful.execution.concurrency.runtime import Runtime
 
 
-class GuardedNetwork:
+class SimulatedNetwork:
     """The ``Network`` of a procedure's run. ``allowed`` has the real addresses that it may use."""
 
     def __init__(self, runtime: Runtime, allowed: Collection[str]) -> None:
         self.servers: dict[str, Callable[[Peer], object]] = {}
-        self.stray_connection = ""
+        self.names = HostNames()
         self._runtime = runtime
         self._allowed = allowed
-        self.names = HostNames()
 
     def resolve(self, name: str) -> str | None:
         """Invent an address, so that no query leaves, and the connection's error has the name."""
-        if not self._runtime.is_guarded or name in self._allowed_names():
+        if name.lower() in self._allowed_names():
             return None
         return known_address(name) or self.names.address_of(name)
 
@@ -41,17 +40,11 @@ class GuardedNetwork:
         return [each for each in hosts if known_address(each) is None]
 
     def connect(self, address: Any) -> ClientEnd | None:
-        """Return a connection to a simulated server, or None if a real one is allowed."""
+        """Return a connection to a simulated server, or None for a real one."""
         __tracebackhide__ = True
         if (serve := self.servers.get(normal_address(address))) is not None:
             return self._runtime.open(serve, (LOOPBACK, int(address[1])))
         return None
-
-    def check_destination(self, address: Any) -> None:
-        """Do nothing."""
-
-    def note_real_connection(self, address: Any) -> None:
-        """Do nothing."""
 
     def start_tls(self) -> NoReturn:
         """Refuse TLS."""
