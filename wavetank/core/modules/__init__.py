@@ -1,1 +1,1 @@
-"""Finding Python modules: the built-in invariants, the user's files, and optional packages."""
+"""Finding Python modules and their values: invariants, the user's files, optional packages."""

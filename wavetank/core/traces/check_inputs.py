@@ -9,12 +9,20 @@ from __future__ import annotations
 import ast
 import builtins
 from collections.abc import Mapping
-from inspect import getattr_static, isclass, isfunction, isroutine, unwrap
-from types import FrameType
+from types import BuiltinFunctionType, FrameType, FunctionType, MethodDescriptorType, MethodType
 from typing import Any, NamedTuple
 
 from wavetank.core.modules.imported_files import is_users_code
+from wavetank.core.modules.static_values import (
+    classes_of,
+    is_instance,
+    module_of_class,
+    static_attribute,
+)
 from wavetank.core.traces.source_tree import SourceTree, source_tree_of
+
+MAX_DECORATORS = 20
+"""Most wrappers that are followed to a function. They may form a cycle."""
 
 
 class _Scope(NamedTuple):
@@ -26,8 +34,8 @@ class _Scope(NamedTuple):
     def value_of(self, node: ast.AST) -> Any:
         """Return the value of ``a`` or ``a.b``, the class of ``A()``, or None if it is unknown."""
         if isinstance(node, ast.Attribute):
-            return getattr_static(self.value_of(node.value), node.attr, None)
-        if isinstance(node, ast.Call) and isclass(made := self.value_of(node.func)):
+            return static_attribute(self.value_of(node.value), node.attr)
+        if isinstance(node, ast.Call) and is_instance(made := self.value_of(node.func), type):
             return made  # it has the methods of its instance
         if isinstance(node, ast.Name):
             return self.values.get(node.id, vars(builtins).get(node.id))
@@ -114,7 +122,7 @@ class CheckInputs:
                 self._is_argument = False
             elif isinstance(node, ast.Call) and child is not node.func:
                 function = scope.value_of(node.func)  # a class, such as set, only converts a value
-                self._is_argument |= not (isclass(function) or _is_helper(function))
+                self._is_argument |= not (is_instance(function, type) or _is_helper(function))
             self._visit(child, scope)
             self._is_argument = outer
 
@@ -139,34 +147,49 @@ class CheckInputs:
 
     def _add_value(self, value: Any, *arguments: Any) -> None:
         """Add a string, or what a function reads if it is called with these arguments."""
-        if isinstance(value, property):
-            value = value.fget
-        if isinstance(value, str):
-            self.strings.append(value)
-        elif isroutine(value) or isclass(value):
-            function = unwrap(getattr(value, "__func__", value))
-            if _is_helper(function):
-                tree = source_tree_of(function.__code__)
-                given = dict(zip(function.__code__.co_varnames, arguments, strict=False))
-                if definition := tree.definition_of(function.__code__):
-                    self._visit(definition, _Scope(tree, function.__globals__ | given))
-            elif not isclass(value) or value.__module__ == "operator":
-                self.fields.add(getattr(value, "__name__", ""))
+        if is_instance(value, str):
+            self.strings.append(str.__str__(value))  # a subclass may override ``==``
+            return
+        function = _function_behind(value)
+        if _is_helper(function):
+            tree = source_tree_of(function.__code__)
+            given = dict(zip(function.__code__.co_varnames, arguments, strict=False))
+            if definition := tree.definition_of(function.__code__):
+                self._visit(definition, _Scope(tree, function.__globals__ | given))
+        elif is_instance(function, FunctionType | BuiltinFunctionType | MethodDescriptorType) or (
+            type(function) is type and module_of_class(function) == "operator"
+        ):
+            self.fields.add(function.__name__)
+
+
+def _function_behind(value: Any) -> Any:
+    """Return the function of a property, a method or a decorator's wrapper, or else the value."""
+    for _ in range(MAX_DECORATORS):
+        if is_instance(value, property):
+            value = vars(property)["fget"].__get__(value)
+        elif type(value) is MethodType:
+            value = value.__func__
+        elif is_instance(value, staticmethod | classmethod):
+            kind = staticmethod if is_instance(value, staticmethod) else classmethod
+            value = vars(kind)["__func__"].__get__(value)
+        else:
+            value = static_attribute(value, "__wrapped__", value)
+    return value
 
 
 def _is_helper(function: Any) -> bool:
     """Return whether a function is the user's, and not of an installed package."""
-    is_python = isfunction(function) and is_users_code(function.__globals__)
+    is_python = type(function) is FunctionType and is_users_code(function.__globals__)
     return is_python and "-packages" not in function.__code__.co_filename
 
 
 def _is_machine(value: object) -> bool:
-    return getattr_static(value, "_wavetank", None) is not None
+    return static_attribute(value, "_wavetank") is not None
 
 
 def _is_users_attribute(owner: object, name: str) -> bool:
     """Return whether the user has named this attribute. Of an unknown owner, that is not so."""
-    ours = [each for each in type(owner).__mro__ if each.__module__.startswith("wavetank.")]
+    ours = [each for each in classes_of(owner) if module_of_class(each).startswith("wavetank.")]
     if _is_machine(owner):
         return not any(hasattr(each, name) for each in ours)
-    return not ours and getattr_static(owner, name, owner) is not owner
+    return not ours and static_attribute(owner, name, owner) is not owner
