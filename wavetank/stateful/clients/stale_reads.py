@@ -58,6 +58,8 @@ def stale_reply(
         return None
     rule_run.log.may_lag = True
     if place := rule_run.inject(Interruption.LAG, When.BEFORE):
+        if not place.second:  # shrinking tries a lag of no writes
+            return None
         past = past_stores[: place.second][-1]
         if place.pause:
             lag.keep_behind(member, past)
