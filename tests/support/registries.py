@@ -16,6 +16,7 @@ REGISTRIES = {
         "HIDDEN_IN_TRACES",
         "HIDDEN_IN_MESSAGES",
         "LITERAL_PASSWORDS",
+        "PASSWORDS_AFTER_WORDS",
     ),
     "wavetank.manifests.secret_values": ("SECRET_VARIABLES",),
     "wavetank.core.extensions": ("_loaded", "_module_names"),

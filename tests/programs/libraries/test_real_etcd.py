@@ -11,7 +11,7 @@ from aetcd import rpc
 from google.protobuf.json_format import MessageToDict
 
 from tests.programs.libraries.machines import Etcd, encoded, open_response, request
-from tests.stateful.concurrency.machines import summary_of
+from tests.stateful.concurrency.machines import machine_of, summary_of
 from wavetank.programs.etcd.server import find_binary, run_etcd
 
 pytestmark = pytest.mark.slow
@@ -84,6 +84,29 @@ WATCHES = [
 """The messages of each stream. Each gets a response, and None stands for a further one."""
 
 
+JSON_VALUES = [
+    *("1", "-1", "5.0", "1e2", "1e999", "NaN", "9223372036854775808", "true", "null", "{}"),
+    *("[]", "[97]", "[300]", "[null]", '["a"]', "[{}]", '""', '"1"', '" 1"', '"+1"', '"01"'),
+    *('"1_0"', '"5.0"', '"false"', '"null"', '"YQ"', '"YQ=="', '"-_8="', '"ASCEND"', '"ascend"'),
+]
+
+TYPED_FIELDS = [
+    ("kv/range", "%s"),
+    ("kv/put", '{"key": "aw==", "value": %s}'),
+    ("kv/range", '{"key": "aw==", "limit": %s}'),
+    ("kv/range", '{"key": "aw==", "count_only": %s}'),
+    ("kv/range", '{"key": "aw==", "sort_order": %s}'),
+    ("kv/txn", '{"compare": %s}'),
+    ("kv/txn", '{"compare": [{"key": "aw==", "value": %s}]}'),
+    ("kv/txn", '{"success": %s}'),
+    ("kv/txn", '{"success": [{"request_txn": %s}]}'),
+    ("lease/timetolive", '{"ID": %s}'),
+    ("lease/leases", "%s"),
+    ("maintenance/status", "%s"),
+]
+"""Each of ``JSON_VALUES`` is sent in the place of ``%s``."""
+
+
 def without_ids(data):
     if isinstance(data, list | tuple):
         return list(map(without_ids, data))
@@ -105,6 +128,20 @@ def through_gateway(url):
         body = "".join(map(json.dumps, filter(None, messages)))
         with open_response(url, "POST", "/v3/watch", body, timeout=20) as response:
             yield [json.loads(response.readline()) for _ in messages]
+
+
+def with_each_type(url):
+    for path, body in TYPED_FIELDS:
+        for value in JSON_VALUES:
+            is_unknown_enum = "sort_order" in body and value == "-1"  # etcd ignores it
+            if not is_unknown_enum:
+                yield path, body % value, request(url, "POST", f"/v3/{path}", body % value)[0]
+    for depth in (100, 128, 129, 130, 300, 50_000):
+        body = '{"success": [{"request_txn": ' * depth + "{}" + "}]}" * depth
+        yield depth, request(url, "POST", "/v3/kv/txn", body)[0]
+    reserved = encoded("\U0010ff80")
+    request(url, "POST", "/v3/kv/put", {"key": A, "value": reserved})
+    yield request(url, "POST", "/v3/kv/range", {"key": A})[1]["kvs"][0]["value"]
 
 
 def as_data(message):
@@ -161,14 +198,25 @@ def through_aio(url):
     return asyncio.run(collect_from_aio(url))
 
 
-@pytest.mark.parametrize("client", [through_gateway, through_grpc, through_aio])
-def test_the_answers_equal_those_of_etcd(client):
+def answers_of_etcd(client):
     with run_etcd(find_binary(), "--heartbeat-interval=10", "--election-timeout=100") as etcd:
         url = f"http://{etcd.address}"
         while request(url, "GET", "/health")[0] != 200:
             time.sleep(0.05)
-        real = without_ids(list(client(url)))
+        return without_ids(list(client(url)))
 
+
+@pytest.mark.parametrize("client", [through_gateway, through_grpc, through_aio])
+def test_the_answers_equal_those_of_etcd(client):
+    real = answers_of_etcd(client)
     simulated = []
     summary_of(lambda self: simulated.append(without_ids(list(client(self.etcd_url)))), Etcd)
     assert simulated[0] == real
+
+
+def test_the_gateway_accepts_the_json_types_that_etcd_does(tank_simulation):
+    real = answers_of_etcd(with_each_type)
+    machine = machine_of(lambda self: without_ids(list(with_each_type(self.etcd_url))), Etcd)
+    cluster = tank_simulation(machine=machine)
+    assert cluster.etcd_url
+    assert cluster.go() == real

@@ -236,11 +236,20 @@ def decode_base64(text: str) -> str:
 
 def passwords_in(data: Any) -> list[str]:
     """Return the passwords in a text or in JSON data, also URL-decoded."""
+    return _collect_passwords(data, "", is_setting=isinstance(data, str))
+
+
+def setting_passwords(name: str, value: str) -> list[str]:
+    """Like :func:`passwords_in`, for the value of a setting that an application has named."""
+    return _collect_passwords(value, name, is_setting=True)
+
+
+def _collect_passwords(data: Any, name: str, *, is_setting: bool) -> list[str]:
     passwords: list[str] = []
 
     def collect(password: str) -> str:
         passwords.extend((password, unquote_plus(password)))
         return REDACTED
 
-    map_passwords(data, collect, is_setting=isinstance(data, str))
+    map_passwords(data, collect, name, is_setting)
     return passwords

@@ -10,7 +10,7 @@ from __future__ import annotations
 import json
 import re
 from base64 import b64encode
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from typing import Any
 from urllib.parse import quote, quote_plus
 
@@ -32,6 +32,10 @@ _AFTER_FIELD_PATH = re.compile(rf"(?i)(?:]\.value|\.(?:args|command)\[\d+]|\.{CR
 """Matches the rest of a line such as ``env[0].value is 'a' instead of 'b'``."""
 _QUOTED_VALUE = re.compile(r"""(?<= ['"])[^'"]+(?=['"])""")
 
+_WORD_BEFORE = re.compile(r"([\w./-]{1,200})\W{0,12}\Z")
+_GAP_BEFORE_VALUE = r"""(?:\\x0a|\\n|[^\w\n]|value|b(?=['"])){1,12}?"""
+"""Matches what is between the two in ``a=x``, ``put('a', b'x')`` and ``key='a', value='x'``."""
+
 _IDENTIFYING_KEYS = ("stable_id", "trigger")
 """Their values must match an acceptance. They name a port, a field or a host, and no credential."""
 
@@ -43,6 +47,9 @@ HIDDEN_IN_MESSAGES: dict[str, str] = {}
 
 LITERAL_PASSWORDS: set[str] = set()
 """The spellings of all literal passwords. Even a short one is hidden after its setting's name."""
+
+PASSWORDS_AFTER_WORDS: set[tuple[str, str]] = set()
+"""The key or word before a password in etcd that is not searched for, and that password."""
 
 PUBLIC_TERMS = {
     *("violated", "undecided", "survives", "outage", "rollout"),
@@ -59,13 +66,36 @@ def register_passwords(data: Any) -> None:
     passwords = set(passwords_in(data)) - LITERAL_PASSWORDS
     names = "\n".join(_names_in(data)) if passwords else ""
     for password in sorted(passwords):
-        spellings = dict.fromkeys(spellings_of(password), password)
-        LITERAL_PASSWORDS.update((password, *spellings))
-        is_name = all(each in names for each in password.split("/"))
-        is_long = len(password) >= MIN_SEARCHED_LENGTH
-        if is_long and not (is_name or ORDINARY_WORD.fullmatch(password)):
-            HIDDEN_IN_TRACES.update(spellings)
-            HIDDEN_IN_MESSAGES.update(spellings)
+        _register(password, spellings_of(password), names)
+
+
+def register_stored_password(
+    password: str, key: str, value: str, other_spellings: Callable[[str], Iterable[str]]
+) -> None:
+    """Like :func:`register_passwords`, for a password in the value of one of etcd's keys.
+
+    Reports show such a value in many forms, and libraries send it in base64.
+    """
+    spellings = {*spellings_of(password), *other_spellings(password)}
+    if not _register(password, spellings):
+        found = _WORD_BEFORE.search(value.rpartition(password)[0][-300:])
+        before = key if found is None else found[1]
+        PASSWORDS_AFTER_WORDS.update((before, each) for each in spellings)
+    encoded = b64encode(value.encode(errors="replace")).decode().rstrip("=")
+    if BASE64.fullmatch(encoded):  # an assertion may quote only its start or its end
+        HIDDEN_IN_MESSAGES[encoded] = password
+
+
+def _register(password: str, spellings: Iterable[str], names: str = "") -> bool:
+    """Return whether the password is searched for in any text."""
+    values = dict.fromkeys(spellings, password)
+    LITERAL_PASSWORDS.update((password, *values))
+    is_name = all(each in names for each in password.split("/"))
+    if len(password) < MIN_SEARCHED_LENGTH or is_name or ORDINARY_WORD.fullmatch(password):
+        return False
+    HIDDEN_IN_TRACES.update(values)
+    HIDDEN_IN_MESSAGES.update(values)
+    return True
 
 
 def _names_in(data: Any, field: str = "") -> Iterator[str]:
@@ -89,6 +119,10 @@ def _hide_literal_passwords(text: str) -> str:
     def hide_quoted(found: re.Match[str]) -> str:
         return REDACTED if found[0] in LITERAL_PASSWORDS else found[0]
 
+    quoted = (each for each in PASSWORDS_AFTER_WORDS if each[1] in text)
+    for word, password in sorted(quoted, reverse=True):  # one may begin with another
+        pattern = rf"({re.escape(word)}{_GAP_BEFORE_VALUE}){re.escape(password)}(?!\w)"
+        text = re.sub(pattern, rf"\1{REDACTED}", text)
     text = _AFTER_FIELD_PATH.sub(lambda rest: _QUOTED_VALUE.sub(hide_quoted, rest[0]), text)
     return replace_passwords(text, lambda each: REDACTED if each in LITERAL_PASSWORDS else None)
 
@@ -188,11 +222,12 @@ def _hide_in_strings(data: Any) -> Any:
 
 
 def spellings_of(text: str) -> Iterator[str]:
-    """Yield a text as YAML, JSON, a URL and base64 may spell it."""
+    """Yield a text as YAML, JSON, Python, a URL and base64 may spell it."""
     data = text.encode(errors="replace")
     lines = unindented(text)
     escaped = json.dumps(text)[1:-1]
     yield from (lines, escaped, repr(text)[1:-1], lines.replace("'", "''"))
+    yield repr(data)[2:-1]
     yield json.dumps(escaped)[1:-1]  # the summary of a patch quotes a JSON document as a string
     yield from (quote(data, safe=""), quote_plus(data), b64encode(data).decode().rstrip("="))
 

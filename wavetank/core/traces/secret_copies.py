@@ -30,6 +30,7 @@ from wavetank.core.secrets.secret_texts import (
 )
 from wavetank.core.traces.action_summaries import has_summary, summary_in, without_summary
 from wavetank.core.traces.codec import from_json_data, to_json_data
+from wavetank.core.traces.places import InjectionRecord
 from wavetank.core.traces.trace import TRACE_VERSION, Section, Trace
 from wavetank.core.variants.restrictions import cluster_config, with_cluster_config
 from wavetank.invariants.checker import Checker
@@ -59,6 +60,20 @@ def register_passwords_of(config: Any, actions: Iterable[Any] = ()) -> None:
     """Keep the literal passwords of a cluster's configuration and actions out of all output."""
     if cluster_config(config) is not None:
         register_passwords([to_json_data(each, terse=True) for each in (config, *actions)])
+    else:
+        register_etcd_passwords(config, actions)
+
+
+def register_etcd_passwords(config: Any, actions: Iterable[Any]) -> None:
+    """Keep the passwords that a test's own clients have sent to etcd out of all output."""
+    if _has_etcd_clients(config):
+        from wavetank.core.traces.etcd_passwords import register_requests_in  # Raft is slow
+
+        register_requests_in(actions)
+
+
+def _has_etcd_clients(config: Any) -> bool:
+    return bool(getattr(config, "own_clients", False))
 
 
 def without_secret_copies(trace: Trace) -> Trace:
@@ -75,6 +90,9 @@ def safe_to_save(trace: Trace) -> Trace:
         arguments = call.arguments or ""
         if hide_in_message(arguments) != arguments:
             places.append(f"an argument of the rule {call.rule}")
+    if _count_hidden_places(hidden) > 1:  # a replay finds one by trying every place
+        places.append("the arguments of the calls at which its faults are injected")
+        hidden = evolve(hidden, machine=trace.machine)
     if places and os.getenv(SAVE_SECRETS_VARIABLE) != "1":
         raise TraceNeedsSecret(
             f"the trace replays only with a password or a Secret's value in {places[0]}; "
@@ -85,11 +103,19 @@ def safe_to_save(trace: Trace) -> Trace:
 
 def _redact(trace: Trace) -> tuple[Trace, list[str]]:
     """Return the trace with placeholders, and the names of the fields that have to keep a value."""
-    if cluster_config(trace.config) is None:
+    if _has_etcd_clients(trace.config):
+        register_etcd_passwords(trace.config, trace.actions)
+        trace = _with_hidden_places(trace)
+        everything = _Redaction()
+        everything.in_etcd_trace(trace)
+    elif cluster_config(trace.config) is not None:
+        inputs = (trace.config, *map(without_summary, (*trace.actions, *trace.loop)))
+        data = [*(to_json_data(each, terse=True) for each in inputs), trace.made_by.get("plan", "")]
+        register_passwords(data)
+        everything = _Redaction()
+        everything.in_data(data)
+    else:
         return trace, []
-    inputs = (trace.config, *map(without_summary, (*trace.actions, *trace.loop)))
-    data = [*(to_json_data(each, terse=True) for each in inputs), trace.made_by.get("plan", "")]
-    register_passwords(data)
     trace = evolve(
         trace,
         evidence=tuple(copy_facts(hide_in_message(each), each) for each in trace.evidence),
@@ -98,8 +124,6 @@ def _redact(trace: Trace) -> tuple[Trace, list[str]]:
             for each in trace.explanation
         ),
     )
-    everything = _Redaction()
-    everything.in_data(data)
     if not everything.found:
         return trace, []
     model = model_named(trace.model)
@@ -112,6 +136,23 @@ def _redact(trace: Trace) -> tuple[Trace, list[str]]:
             return hidden, kept
         digests = sampled_digests(model, hidden.config, hidden.actions)
     return evolve(hidden, digests=digests, version=TRACE_VERSION), kept
+
+
+def _with_hidden_places(trace: Trace) -> Trace:
+    """An injection names a call with its arguments, such as a key that has a password."""
+    if trace.machine is None:
+        return trace
+
+    def hide(record: InjectionRecord) -> InjectionRecord:
+        return evolve(record, place=evolve(record.place, call=hide_in_message(record.place.call)))
+
+    calls = tuple(evolve(e, inside=tuple(map(hide, e.inside))) for e in trace.machine.calls)
+    return evolve(trace, machine=evolve(trace.machine, calls=calls))
+
+
+def _count_hidden_places(trace: Trace) -> int:
+    calls = trace.machine.calls if trace.machine and _has_etcd_clients(trace.config) else ()
+    return sum(REDACTED in each.place.call for call in calls for each in call.inside)
 
 
 def _hide_most(
@@ -151,13 +192,23 @@ def _play(
     run = Run(model, trace.config, Checker.of(model, checked))
     for action in (None, *trace.actions):
         is_taken = action is not None and run.try_step(action)
-        plane = control_plane_of(run.state)
-        yield is_taken, plane.clock, plane.store.revision, plane.pods, len(run.findings)
-        for kind in ("Deployment", "StatefulSet", "DaemonSet"):
-            for each in plane.stored_objects(kind):
-                workloads[kind, each.spec.template, each.status.collision_count] = None
+        yield is_taken, len(run.findings)
+        yield from _course_of(run, workloads)
     if not run.findings and any(each.kind is Kind.EVENTUALLY for each in checked):
         yield len(run.settle(trace.loop))
+
+
+def _course_of(run: Run[Any], workloads: dict[Any, None]) -> Iterator[object]:
+    if _has_etcd_clients(run.config):
+        from wavetank.core.traces.etcd_passwords import course_of
+
+        yield from course_of(run.state)
+        return
+    plane = control_plane_of(run.state)
+    yield plane.clock, plane.store.revision, plane.pods
+    for kind in ("Deployment", "StatefulSet", "DaemonSet"):
+        for each in plane.stored_objects(kind):
+            workloads[kind, each.spec.template, each.status.collision_count] = None
 
 
 def hashes_for_changed_templates(trace: Trace, change: Callable[[Any], Any]) -> FrozenMap[str, str]:
@@ -203,6 +254,8 @@ class _Redaction:
 
     def in_trace(self, trace: Trace, workloads: dict[Any, None]) -> Trace:
         """Steps name pods, whose names have the hash of the real template. So that is kept."""
+        if _has_etcd_clients(trace.config):
+            return self.in_etcd_trace(trace)
         hashes = _template_hashes(trace, workloads, self.in_data)
         config = with_cluster_config(self.in_value(trace.config), template_hashes=hashes)
         actions = tuple(self._in_action(each, config) for each in trace.actions)
@@ -213,6 +266,21 @@ class _Redaction:
         return trace.with_equivalent_inputs(
             config=config, actions=actions, loop=loop, made_by=made_by
         )
+
+    def in_etcd_trace(self, trace: Trace) -> Trace:
+        """Only the keys and values of its requests come from the user."""
+        from wavetank.core.traces.etcd_passwords import hide_in_action
+
+        actions = tuple(hide_in_action(each, self._in_etcd_text) for each in trace.actions)
+        return trace.with_equivalent_inputs(actions=actions)
+
+    def _in_etcd_text(self, text: str, name: str, setting: str) -> str:
+        placeholder = partial(self._placeholder, name)
+        copies = {k: v for k, v in HIDDEN_IN_TRACES.items() if not _is_plain_word(v)}
+        hidden: str = map_passwords(
+            replace_values(text, copies, placeholder), placeholder, setting, True
+        )
+        return hidden
 
     def _in_action(self, action: Any, hidden_config: Any) -> Any:
         hidden = self.in_value(without_summary(action))

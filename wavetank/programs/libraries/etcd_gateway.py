@@ -6,7 +6,7 @@ import json
 import re
 from collections import deque
 from http import HTTPStatus
-from typing import Any
+from typing import Any, NoReturn
 
 from wavetank.programs.libraries.calls import Calls, Outcome
 from wavetank.programs.libraries.etcd_json import Message
@@ -87,7 +87,7 @@ def _serve_method(service: EtcdService, rpc: str, request: IncomingRequest) -> N
     peer = service.calls.peer
     try:
         messages = _parse_messages(request.body)
-    except ValueError as error:
+    except (ValueError, RecursionError) as error:
         status = Status("INVALID_ARGUMENT", f"the body is not JSON: {error}")
         _reject(service, request, failure(status))
         return
@@ -117,10 +117,14 @@ def _parse_messages(body: bytes) -> list[Message]:
     messages = []
     rest = body.decode().strip()
     while rest:
-        message, end = json.JSONDecoder().raw_decode(rest)
-        messages.append(message)
+        message, end = json.JSONDecoder(parse_constant=_reject_constant).raw_decode(rest)
+        messages.append({} if message is None else message)
         rest = rest[end:].lstrip()
     return messages
+
+
+def _reject_constant(name: str) -> NoReturn:
+    raise ValueError(f"invalid value {name}")
 
 
 def _describe_server(service: EtcdService, path: str) -> Outcome[ServerResponse]:

@@ -6,6 +6,7 @@ out. A request may spell its fields in camel case, and give an enum by its numbe
 
 from __future__ import annotations
 
+import json
 import re
 from base64 import b64decode, b64encode
 from collections.abc import Mapping
@@ -13,11 +14,12 @@ from typing import Any, TypeAlias, TypeVar
 
 from attrs import fields
 
-from wavetank.model.etcd.errors import KEY_NOT_FOUND
+from wavetank.model.etcd.errors import KEY_NOT_FOUND, TOO_MANY_OPERATIONS
 from wavetank.model.etcd.lease_requests import LeaseLeasesReply
 from wavetank.model.etcd.requests import (
     SORT_ORDERS,
     SORT_TARGETS,
+    Compact,
     Compare,
     DeleteRange,
     DeleteRangeReply,
@@ -42,6 +44,9 @@ _JSON_NAMES = {
     "sorted_by": "sort_target",
 }
 """The fields whose name in the model is not that in ``rpc.proto``."""
+
+MAX_NESTING = 129
+"""Most transactions within each other. Each counts against etcd's ``--max-txn-ops`` of 128."""
 
 _BYTES_FIELDS = ("key", "value", "range_end")
 
@@ -81,12 +86,26 @@ _TO_ESCAPES = {character: escape for escape, character in _FROM_ESCAPES.items()}
 """The model has text, so a byte that is not UTF-8 becomes a private-use character."""
 
 
+_ESCAPES_OF_RESERVED = {
+    character: "".join(chr(0x10FF00 + byte) for byte in chr(character).encode())
+    for character in _TO_ESCAPES
+}
+"""So such a character in a request becomes its four bytes."""
+
+_INTEGER = re.compile(r"[ \t\r\n]*(-?(?:0|[1-9][0-9]{0,18})|null)[ \t\r\n]*")
+"""A string for an int64 holds a JSON value (``unmarshalValue`` in golang/protobuf's jsonpb)."""
+
+_INT64 = range(-(2**63), 2**63)
+
+
 class MalformedMessage(Exception):
     """A message is not in the JSON form of its type."""
 
 
 def field_of(message: object, name: str) -> Any:
-    """Return a field under either of its spellings, or None."""
+    """Return a field under either of its spellings, or None. Null is an empty message."""
+    if message is None:
+        return None
     if not isinstance(message, dict):
         raise MalformedMessage(f"expected an object with {name}")
     camel_case = re.sub(r"_(.)", lambda found: found[1].upper(), name)
@@ -96,55 +115,111 @@ def field_of(message: object, name: str) -> Any:
 def decode_request(kind: type[T], message: object) -> T:
     """Return the request of this class. Like etcd, ignore unknown fields."""
     try:
-        request: T = _decode(kind, message)
-    except (ValueError, TypeError, LookupError) as error:
+        request: T = _decode(kind, message, MAX_NESTING)
+    except ValueError as error:
         raise MalformedMessage(f"invalid value in a {kind.__name__} request: {error}") from None
     return request
 
 
-def _decode(kind: type[Any], message: object) -> Any:
+def check_message(message: object, *text_fields: str) -> None:
+    """Raise ``MalformedMessage`` unless it is a message in which these fields are strings."""
+    if not isinstance(message, dict | None):
+        raise MalformedMessage("expected an object")
+    for name in text_fields:
+        if not isinstance(field_of(message, name), str | None):
+            raise MalformedMessage(f"{name}: expected a string")
+
+
+def _decode(kind: type[Any], message: object, levels: int) -> Any:
+    check_message(message)
     if kind is Txn:
+        if not levels:
+            raise MalformedMessage(TOO_MANY_OPERATIONS)
         return Txn(
-            tuple(map(_decode_compare, field_of(message, "compare") or ())),
-            tuple(map(_decode_operation, field_of(message, "success") or ())),
-            tuple(map(_decode_operation, field_of(message, "failure") or ())),
+            tuple(map(_decode_compare, _items_of(message, "compare"))),
+            tuple(_decode_operation(each, levels - 1) for each in _items_of(message, "success")),
+            tuple(_decode_operation(each, levels - 1) for each in _items_of(message, "failure")),
         )
+    if kind is Compact:
+        _decode_bool("physical", field_of(message, "physical"))  # it changes no result
     values: dict[str, Any] = {}
     for each in fields(kind):
         name = _JSON_NAMES.get(each.name, each.name)
-        value = field_of(message, name)
         if kind is WatchCreate and name == "filters":
-            values[name] = tuple(_decode_field(name, one) for one in value or ())
+            values[name] = tuple(_decode_field(name, one) for one in _items_of(message, name))
         elif each.type == "bool":
-            values[name] = bool(value)
+            values[name] = _decode_bool(name, field_of(message, name))
         else:
-            values[each.name] = _decode_field(name, value)
+            values[each.name] = _decode_field(name, field_of(message, name))
     return kind(**values)
 
 
-def _decode_field(name: str, value: Any) -> Any:
+def _items_of(message: object, name: str) -> list[Any]:
+    items = field_of(message, name)
+    if not isinstance(items, list | None):
+        raise ValueError(f"{name}: expected a list")
+    return items or []
+
+
+def _decode_bool(name: str, value: object) -> bool:
+    if not isinstance(value, bool | None):
+        raise ValueError(f"{name}: expected true or false")
+    return bool(value)
+
+
+def _decode_field(name: str, value: object) -> Any:
     if name in _BYTES_FIELDS:
-        data = b64decode("".join((value or "").splitlines()), validate=True)
-        return data.decode(errors="surrogateescape").translate(_FROM_ESCAPES)
-    if name in _ENUMS:
-        known = _ENUMS[name]
-        return known[value] if isinstance(value, str) else list(known.values())[value or 0]
-    return int(value or 0)
+        text = _decode_bytes(name, value).decode(errors="surrogateescape")
+        return text.translate(_ESCAPES_OF_RESERVED).translate(_FROM_ESCAPES)
+    return _decode_enum(name, value) if name in _ENUMS else _decode_integer(name, value)
+
+
+def _decode_bytes(name: str, value: object) -> bytes:
+    """Go's encoding/json also reads bytes from a list of numbers."""
+    if isinstance(value, str | None):
+        return b64decode(re.sub(r"[\r\n]", "", value or ""), validate=True)
+    if isinstance(value, list) and all(each is None or type(each) is int for each in value):
+        return bytes(each or 0 for each in value)
+    raise ValueError(f"{name}: expected a string in base64")
+
+
+def _decode_enum(name: str, value: object) -> str:
+    known = _ENUMS[name]
+    if isinstance(value, str) and value in known:
+        return known[value]
+    number = 0 if value is None else value
+    if type(number) is int and 0 <= number < len(known):
+        return list(known.values())[number]
+    raise ValueError(f"{name}: expected one of {', '.join(known)}, or its number")
+
+
+def _decode_integer(name: str, value: object) -> int:
+    if isinstance(value, str) and _INTEGER.fullmatch(value):
+        value = json.loads(value)
+    if value is None:
+        return 0
+    if type(value) is not int or value not in _INT64:
+        raise ValueError(f"{name}: expected a whole number of 64 bits")
+    return value
 
 
 def _decode_compare(message: object) -> Compare:
-    def read(name: str) -> Any:
-        return _decode_field(name, field_of(message, name))
+    names = ("key", "target", "result", "range_end", *_ENUMS["target"].values())
+    read = {name: _decode_field(name, field_of(message, name)) for name in names}
+    target = read["target"]
+    return Compare(read["key"], target, read[target], read["result"], read["range_end"])
 
-    target = read("target")
-    return Compare(read("key"), target, read(target), read("result"), read("range_end"))
 
-
-def _decode_operation(message: object) -> Any:
+def _decode_operation(message: object, levels: int) -> Any:
     for name, kind in _OPERATIONS.items():
         if (request := field_of(message, name)) is not None:
-            return _decode(kind, request)
+            return _decode(kind, request, levels)
     raise MalformedMessage(KEY_NOT_FOUND)  # as in checkRequestOp, api/v3rpc/key.go
+
+
+def bytes_of(text: str) -> bytes:
+    """Return a key or a value of the model as the library has sent it."""
+    return text.translate(_TO_ESCAPES).encode(errors="surrogateescape")
 
 
 def encode_reply(reply: Any) -> Message:
@@ -178,8 +253,7 @@ def _encode_value(value: object) -> Any:
         case int():
             return str(value)
         case str():
-            data = value.translate(_TO_ESCAPES).encode(errors="surrogateescape")
-            return b64encode(data).decode()
+            return b64encode(bytes_of(value)).decode()
         case tuple():
             return list(map(_encode_value, value))
     return encode_reply(value)

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from base64 import b64encode
 from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Any, NamedTuple, NoReturn, TypeAlias
 
 from attrs import evolve
 
+from wavetank.core.traces.etcd_passwords import register_request
 from wavetank.model.etcd.cluster import EtcdState
 from wavetank.model.etcd.errors import AUTH_NOT_ENABLED, GRPC_CODES, NO_LEADER
 from wavetank.model.etcd.lease_requests import (
@@ -25,6 +27,8 @@ from wavetank.programs.libraries.calls import Calls, Outcome
 from wavetank.programs.libraries.etcd_json import (
     MalformedMessage,
     Message,
+    bytes_of,
+    check_message,
     decode_request,
     encode_reply,
 )
@@ -67,6 +71,8 @@ _REQUESTS: Mapping[str, tuple[str, type[OwnRequest]]] = {
     "Lease/LeaseLeases": ("lease_leases", LeaseLeases),
 }
 """For each method of gRPC, that of ``EtcdClient`` and the model's request."""
+
+_TEXT_FIELDS = {"Auth/Authenticate": ("name", "password")}
 
 
 def failure(status: Status) -> Outcome[Any]:
@@ -160,17 +166,21 @@ class EtcdService:
         """Answer a message of a method such as ``KV/Put``. With None, the connection breaks."""
         __tracebackhide__ = True
         if rpc not in _REQUESTS:
-            return self._describe_cluster(rpc)
+            return self._describe_cluster(rpc, message)
         method, kind = _REQUESTS[rpc]
         try:
             request = decode_request(kind, message)
         except MalformedMessage as error:
-            status = Status("INVALID_ARGUMENT", str(error))
-            return self.reject(method, "", failure(status)).response
+            return self._reject_malformed(method, error)
+        register_request(request, _library_spellings)
         contents = printable(_describe_request(method, request))
         send = partial(self._send, method, request, contents)
         send_late = None if is_read_only(request) else partial(send, is_late=True)
         return self.call(method, getattr(request, "key", ""), contents, send, send_late).response
+
+    def _reject_malformed(self, method: str, error: MalformedMessage) -> Status | None:
+        __tracebackhide__ = True
+        return self.reject(method, "", failure(Status("INVALID_ARGUMENT", str(error)))).response
 
     def _send(
         self, method: str, request: OwnRequest, contents: str, *, is_late: bool = False
@@ -193,7 +203,7 @@ class EtcdService:
 
     # The methods that do not reach the store.
 
-    def _describe_cluster(self, rpc: str) -> Message | Status | None:
+    def _describe_cluster(self, rpc: str, message: object) -> Message | Status | None:
         __tracebackhide__ = True
         answers: dict[str, tuple[str, Callable[[], Answer]]] = {
             "Cluster/MemberList": ("member_list", self._member_list),
@@ -203,6 +213,10 @@ class EtcdService:
         if rpc not in answers:
             self.refuse(rpc)
         method, send = answers[rpc]
+        try:
+            check_message(message, *_TEXT_FIELDS.get(rpc, ()))
+        except MalformedMessage as error:
+            return self._reject_malformed(method, error)
         return self.call(method, "", "", send).response
 
     def refuse(self, feature: str) -> NoReturn:
@@ -247,6 +261,12 @@ def _describe_request(method: str, request: OwnRequest) -> str:
         case Range(serializable=True):
             return f"{_describe_request(method, evolve(request, serializable=False))}, serializable"
     return request.sentence().removeprefix(f"{method} ")
+
+
+def _library_spellings(text: str) -> tuple[str, ...]:
+    """Return how a report and a library spell a value that is not printable, or not UTF-8."""
+    data = bytes_of(text)
+    return printable(text), repr(data)[2:-1], b64encode(data).decode().rstrip("=")
 
 
 def printable(text: str) -> str:

@@ -12,6 +12,7 @@ from attrs import frozen
 
 from wavetank.core.errors import BadInput, require_known, short_repr
 from wavetank.core.traces.codec import from_json_data, to_json_data
+from wavetank.core.traces.etcd_passwords import passwords_under, register_request
 from wavetank.core.traces.trace import CONCURRENT_CLIENT_SUFFIX
 from wavetank.model.etcd.client import WatchSubscription
 from wavetank.model.etcd.client_actions import GiveUp
@@ -66,7 +67,7 @@ from wavetank.stateful.clients.stale_reads import slowest_member, stale_reply
 from wavetank.stateful.clients.watch_problems import ended_watch, leaderless_watch
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.execution.scripts import WatchProblem
-from wavetank.stateful.runtime.rule_calls import ClientCall, rule_call, rule_calls
+from wavetank.stateful.runtime.rule_calls import ClientCall, named_by, rule_call, rule_calls
 from wavetank.stateful.runtime.seconds import is_duration
 from wavetank.stateful.user_code.call_sites import method_of
 from wavetank.stateful.user_code.user_source import users_frame
@@ -128,6 +129,11 @@ def _as_request(call: ClientCall) -> Request[object]:
     return Request(call.send, lambda *_: TIMED_OUT, client._timeout, (), send_late)
 
 
+def _without_password(arguments: tuple[Any, ...]) -> tuple[Any, ...]:
+    has_password = len(arguments) > 1 and passwords_under(*arguments[:2])
+    return arguments[:1] if has_password else arguments
+
+
 @rule_calls("etcd", _as_request)
 class EtcdClient:
     """A client of etcd, from ``EtcdMachine.etcd_client``. Keys and values are strings.
@@ -159,6 +165,7 @@ class EtcdClient:
         self._is_late = False
         execution.follower_lag.follow(execution)
 
+    @named_by(_without_password)
     def put(
         self,
         key: str,
@@ -605,6 +612,7 @@ def _tuple_of(where: str, given: object, kind: Any, expected: str) -> tuple[Any,
 
 def _check_request(method: str, request: OwnRequest | WatchCreate) -> None:
     """Raise ``BadInput`` unless a trace could store the request, and gRPC could carry it."""
+    register_request(request)  # before an error or a report quotes it
     where = _at(f"etcd.{method}")
     from_json_data(type(request), to_json_data(request), where, type(request).__name__)
     if problem := why_malformed(request):

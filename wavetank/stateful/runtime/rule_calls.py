@@ -78,6 +78,8 @@ def rule_call(
     Without ``as_request``, they send nothing that the network could lose.
     """
 
+    public_arguments = vars(method).get("public_arguments", tuple)
+
     @wraps(method)
     def call(self: Any, /, *args: Any, **kwargs: Any) -> Any:
         __tracebackhide__ = True
@@ -87,7 +89,7 @@ def rule_call(
         if rule_run is None or not rule_run.is_in_own_code:
             execution.checks.note_model_read()
             return view(self, method(self, *args, **kwargs))
-        name = _name_of_call(prefix + method.__name__, args, kwargs)
+        name = _name_of_call(prefix + method.__name__, public_arguments(args), kwargs)
         with rule_run.making_call(name, sys._getframe(1)) as record:
             record.note_arguments(args, kwargs)
             if as_request is None:
@@ -124,6 +126,16 @@ def sends_no_request(method: F) -> F:
     """Mark a method of a client that only looks, polls or sets up the simulation."""
     vars(method)["sends_no_request"] = True
     return method
+
+
+def named_by(public_arguments: Callable[[tuple[Any, ...]], tuple[Any, ...]]) -> Callable[[F], F]:
+    """Choose the positional arguments that the name of a call may have. A trace stores that."""
+
+    def mark(method: F) -> F:
+        vars(method)["public_arguments"] = public_arguments
+        return method
+
+    return mark
 
 
 def _name_of_call(method: str, args: tuple[Any, ...], kwargs: Mapping[str, Any]) -> CallName:

@@ -1,0 +1,109 @@
+"""The passwords in the requests of a test's own clients of etcd.
+
+A key names its value as a key of a ConfigMap does, so the same passwords are recognized.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator
+from functools import lru_cache
+from typing import Any, TypeVar
+
+from attrs import evolve
+
+from wavetank.core.secrets.passwords import setting_passwords
+from wavetank.core.secrets.secret_texts import register_stored_password
+from wavetank.core.traces.codec import to_json_data
+from wavetank.model.etcd.cluster import EtcdState
+from wavetank.model.etcd.own_clients import OpenOwnWatch, SendOwnRequest
+from wavetank.model.etcd.requests import Compare, OfKeyRange, Put, Txn, prefix_range
+
+T = TypeVar("T")
+
+Hide = Callable[[str, str, str], str]
+"""Given a text, the field that has it, and the name of its setting or "", returns it hidden."""
+
+
+def name_of_key(key: str) -> str:
+    """Return a key such as ``/db/password`` as the name of a setting: ``db.password``."""
+    return key.strip("/").replace("/", ".")
+
+
+def passwords_under(key: object, value: object) -> tuple[str, ...]:
+    """Return the passwords in a key's value. Either may have a type that a client rejects."""
+    return _passwords_under(_as_text(key), _as_text(value))
+
+
+@lru_cache(maxsize=4096)
+def _passwords_under(key: str, value: str) -> tuple[str, ...]:
+    """Cached, because each run of a search sends the same requests."""
+    return tuple(setting_passwords(name_of_key(key), value))
+
+
+def _as_text(value: object) -> str:
+    if isinstance(value, bytes):
+        return value.decode(errors="replace")
+    return str(value) if isinstance(value, str | int) else ""
+
+
+def register_request(
+    request: object, other_spellings: Callable[[str], Iterable[str]] = lambda text: ()
+) -> None:
+    """Keep the passwords that a request writes or compares out of all output."""
+    match request:
+        case Txn():
+            for each in (*request.compares, *request.success, *request.failure):
+                register_request(each, other_spellings)
+        case Put(key=key, value=value) | Compare(key=key, target="value", value=value):
+            for password in passwords_under(key, value):
+                register_stored_password(password, _as_text(key), _as_text(value), other_spellings)
+
+
+def register_requests_in(actions: Iterable[object]) -> None:
+    """Apply :func:`register_request` to the requests of a run."""
+    for action in actions:
+        if isinstance(action, SendOwnRequest):
+            register_request(action.request)
+
+
+def hide_in_action(action: T, hide: Hide) -> T:
+    """Return an action with the keys and values of its request hidden."""
+    if isinstance(action, SendOwnRequest | OpenOwnWatch):
+        return evolve(action, request=_hide_in_request(action.request, hide))
+    return action
+
+
+def _hide_in_request(request: Any, hide: Hide) -> Any:
+    if isinstance(request, Txn):
+        parts = (request.compares, request.success, request.failure)
+        return Txn(*(tuple(_hide_in_request(e, hide) for e in part) for part in parts))
+    if not isinstance(request, Put | Compare | OfKeyRange):
+        return request
+    key = hide(request.key, "key", "")
+    changes = {"key": key}
+    if isinstance(request, Put | Compare) and isinstance(request.value, str):
+        changes["value"] = hide(request.value, "value", name_of_key(request.key))
+    if isinstance(request, Compare | OfKeyRange):
+        is_prefix = (request.key, request.range_end) == prefix_range(request.key)
+        if is_prefix and key != request.key:  # its end has all but the last character of the key
+            changes["range_end"] = prefix_range(key)[1]
+        else:
+            changes["range_end"] = hide(request.range_end, "key", "")
+    return evolve(request, **changes)  # type: ignore[arg-type]
+
+
+def course_of(state: EtcdState) -> Iterator[object]:
+    """Yield what must not depend on a password: the revisions, and what each client has got.
+
+    The revisions of a key tell it from the others, so the texts are left out.
+    """
+    yield [server.store.revision for _, server in state.servers()]
+    for client in state.clients.values():
+        yield [_without_texts(to_json_data(each, terse=True)) for each in client.answers.values()]
+        yield [sum(len(e.events) for e in watch.received) for watch in client.watches.values()]
+
+
+def _without_texts(data: Any) -> Any:
+    if isinstance(data, dict):
+        return {k: _without_texts(each) for k, each in data.items() if k not in ("key", "value")}
+    return list(map(_without_texts, data)) if isinstance(data, list) else data
