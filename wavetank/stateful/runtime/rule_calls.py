@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING, Any, TypeAlias, TypeVar
 
 from attrs import frozen
 
+from wavetank.core.runs.internal_errors import as_internal_error, is_internal_error
 from wavetank.stateful.user_code.call_sites import CallName
 from wavetank.stateful.user_code.snapshots import copy_containers
 
@@ -78,24 +79,33 @@ def rule_call(
     Without ``as_request``, they send nothing that the network could lose.
     """
 
+    public_arguments = vars(method).get("public_arguments", tuple)
+
     @wraps(method)
     def call(self: Any, /, *args: Any, **kwargs: Any) -> Any:
         __tracebackhide__ = True
         # A machine has its execution in ``_wavetank``, and a client in ``_execution``.
         execution = vars(self).get("_wavetank") or self._execution
         rule_run = execution.rule_run
-        if rule_run is None or not rule_run.is_in_own_code:
-            execution.checks.note_model_read()
-            return view(self, method(self, *args, **kwargs))
-        name = _name_of_call(prefix + method.__name__, args, kwargs)
-        with rule_run.making_call(name, sys._getframe(1)) as record:
-            record.note_arguments(args, kwargs)
-            if as_request is None:
-                result = method(self, *args, **kwargs)
-                rule_run.note_result(result)
-            else:
-                result = as_request(ClientCall(method, self, args, kwargs)).exchange(execution)
-            return view(self, result)
+        try:
+            if rule_run is None or not rule_run.is_in_own_code:
+                execution.checks.note_model_read()
+                return view(self, method(self, *args, **kwargs))
+            name = _name_of_call(prefix + method.__name__, public_arguments(args), kwargs)
+            with rule_run.making_call(name, sys._getframe(1)) as record:
+                record.note_arguments(args, kwargs)
+                if as_request is None:
+                    result = method(self, *args, **kwargs)
+                    rule_run.note_result(result)
+                else:
+                    result = as_request(ClientCall(method, self, args, kwargs)).exchange(execution)
+                return view(self, result)
+        except Exception as error:
+            if not is_internal_error(error):
+                raise
+            if rule_run is not None and rule_run.is_in_own_code:
+                rule_run.stop(as_internal_error(error))
+            raise as_internal_error(error) from error
 
     return call  # type: ignore[return-value]
 
@@ -124,6 +134,16 @@ def sends_no_request(method: F) -> F:
     """Mark a method of a client that only looks, polls or sets up the simulation."""
     vars(method)["sends_no_request"] = True
     return method
+
+
+def named_by(public_arguments: Callable[[tuple[Any, ...]], tuple[Any, ...]]) -> Callable[[F], F]:
+    """Choose the positional arguments that the name of a call may have. A trace stores that."""
+
+    def mark(method: F) -> F:
+        vars(method)["public_arguments"] = public_arguments
+        return method
+
+    return mark
 
 
 def _name_of_call(method: str, args: tuple[Any, ...], kwargs: Mapping[str, Any]) -> CallName:
