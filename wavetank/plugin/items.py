@@ -28,7 +28,7 @@ from wavetank.core.platforms import quote_path
 from wavetank.core.traces.controllers import only_needed_controllers
 from wavetank.core.traces.disturbances import why_nothing_is_tested
 from wavetank.core.traces.drift import are_extensions_unchanged
-from wavetank.core.traces.machines import find_machine
+from wavetank.core.traces.machines import find_machine, source_file
 from wavetank.core.traces.replay import (
     ReplayResult,
     defect_of,
@@ -42,7 +42,7 @@ from wavetank.core.traces.trace import Trace
 from wavetank.core.traces.trace_file import read_trace
 from wavetank.invariants.invariant import Kind
 from wavetank.invariants.plurals import format_count
-from wavetank.plugin.project import find_test, import_project_tests
+from wavetank.plugin.project import failed_imports, find_test, import_in_stages
 from wavetank.plugin.real import format_real_confirmation
 from wavetank.plugin.settings import is_brief
 from wavetank.plugin.trace_origins import expects_failure
@@ -120,18 +120,29 @@ class TraceFile(pytest.File):
     def _read(self) -> Trace:
         """Read the trace. If it needs the user's code, load the project's tests first."""
         load_extensions()
-        renames: list[str] = []  # whether only one machine fits depends on all the tests
-        with suppress(BadInput), listen_for_warnings(renames.append):
-            trace = read_trace(self.path)
-            has_code = trace.machine is None or trace.required_test or find_machine(trace.machine)
-            if has_code and not renames:
-                return trace
-        failed = import_project_tests(self.session)
+        for _ in import_in_stages(self.session):
+            renames: list[str] = []  # whether only one machine fits depends on all the tests
+            with suppress(BadInput), listen_for_warnings(renames.append):
+                trace = read_trace(self.path)
+                if _has_code(trace) and not renames:
+                    return trace
         try:
             return read_trace(self.path)
         except BadInput as error:
+            failed = failed_imports(self.session)
             hint = f"; these tests could not be imported: {', '.join(failed)}" if failed else ""
             raise BadInput(f"{error}{hint}") from None
+
+
+def _has_code(trace: Trace) -> bool:
+    """Return whether the machine that a trace needs is loaded, and not only one of its name."""
+    if trace.machine is None or trace.required_test:
+        return True
+    machine = find_machine(trace.machine)
+    if machine is None:
+        return False
+    saved = Path(trace.machine.file)
+    return not saved.is_file() or saved.resolve() == Path(source_file(machine)).resolve()
 
 
 class _Item(pytest.Item):

@@ -2,44 +2,127 @@
 
 The modules are those that a plain ``pytest`` in the project collects. Nothing in a trace file
 decides what is imported.
+
+The modules are only imported, and plugins do not hear of the nodes that lead to them. Collecting
+them too would harm pytest's own collection: fixtures belong to the first node that is collected for
+their file, and a generator gives its parameters only once. ``--last-failed`` would also hide some.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+from functools import partial
 from pathlib import Path
+from unittest import SkipTest
 
 import pytest
-
-_ERRORS_KEY = pytest.StashKey[list[str]]()
-_TESTS_KEY = pytest.StashKey[list[pytest.Item]]()
+from attrs import define, field
 
 
-def import_project_tests(session: pytest.Session) -> list[str]:
-    """Import the test modules and their ``conftest.py`` files once. Return those that failed."""
-    if _ERRORS_KEY not in session.stash:
-        config = session.config
-        failed = session.stash[_ERRORS_KEY] = list[str]()
-        patterns = config.getini("testpaths")
-        roots = [path for each in patterns for path in config.rootpath.glob(each)]
-        top = pytest.Dir.from_parent(session, path=config.rootpath)
-        failed += _import_collector_tree(top, roots or [config.rootpath])
-    return session.stash[_ERRORS_KEY]
+@define
+class _Project:
+    """The ``modules`` that were imported, the files that ``failed``, and the modules' ``tests``.
+
+    ``stages`` counts the stages of :func:`import_in_stages` that are done.
+    """
+
+    modules: dict[Path, pytest.Module] = field(factory=dict)
+    failed: list[Path] = field(factory=list)
+    tests: dict[Path, list[pytest.Item]] = field(factory=dict)
+    stages: int = 0
+
+
+_PROJECT_KEY = pytest.StashKey[_Project]()
+
+
+def _project_of(session: pytest.Session) -> _Project:
+    return session.stash.setdefault(_PROJECT_KEY, _Project())
+
+
+def import_in_stages(session: pytest.Session) -> Iterator[None]:
+    """Import the modules that the command line selects, and then all. Yield before each stage.
+
+    The caller stops once it has its code, since the others' ``conftest.py`` files can have hooks.
+    A module that is not selected also cannot take the name of one that is.
+    """
+    project = _project_of(session)
+    for is_wanted in (_is_selected, _is_in_test_paths)[project.stages :]:
+        yield
+        top = pytest.Dir.from_parent(session, path=session.config.rootpath)
+        _import_tree(project, top, partial(is_wanted, session))
+        project.stages += 1
+
+
+def failed_imports(session: pytest.Session) -> list[str]:
+    """Return the names of the modules and folders that could not be imported."""
+    return [each.name for each in _project_of(session).failed]
 
 
 def find_test(session: pytest.Session, nodeid: str) -> pytest.Item | None:
-    """Return a test of this session, or of the modules that were imported for its traces."""
-    tests = (*session.items, *session.stash.get(_TESTS_KEY, []))
-    return next((each for each in tests if each.nodeid == nodeid), None)
+    """Return a test of this session, or of the modules that were imported for its traces.
+
+    Call it only after pytest's own collection.
+    """
+    if test := next((each for each in session.items if each.nodeid == nodeid), None):
+        return test
+    project = _project_of(session)
+    for path, module in project.modules.items():
+        if nodeid.startswith(f"{module.nodeid}::"):
+            if path not in project.tests:
+                project.tests[path] = list(_collect_tests(module))
+            names = nodeid, nodeid.partition("[")[0]  # it lacks the parameters of conftest.py
+            return next((each for each in project.tests[path] if each.nodeid in names), None)
+    return None
 
 
-def _import_collector_tree(collector: pytest.Collector, roots: list[Path]) -> Iterator[str]:
-    report = collector.ihook.pytest_make_collect_report(collector=collector)
+def _is_selected(session: pytest.Session, path: Path) -> bool:
+    is_above = session.isinitpath(path, with_parents=True)
+    return is_above or any(map(session.isinitpath, path.parents))
+
+
+def _is_in_test_paths(session: pytest.Session, path: Path) -> bool:
+    config = session.config
+    roots = [root for each in config.getini("testpaths") for root in config.rootpath.glob(each)]
+    return not roots or any(path.is_relative_to(e) or e.is_relative_to(path) for e in roots)
+
+
+def _import_tree(
+    project: _Project, folder: pytest.Directory, is_wanted: Callable[[Path], bool]
+) -> None:
+    report = _collect_unnoticed(folder)  # this imports its conftest.py
     if report.failed:
-        yield collector.path.name
+        project.failed.append(folder.path)
     for child in report.result:
-        is_wanted = any(child.path.is_relative_to(r) or r.is_relative_to(child.path) for r in roots)
+        is_known = child.path in project.modules or child.path in project.failed
+        if is_known or not is_wanted(child.path):
+            continue
+        if isinstance(child, pytest.Directory):
+            _import_tree(project, child, is_wanted)
+        elif isinstance(child, pytest.Module):
+            _import_module(project, child)
+
+
+def _import_module(project: _Project, module: pytest.Module) -> None:
+    try:
+        with suppress(pytest.skip.Exception, SkipTest):
+            _ = module.obj
+            project.modules[module.path] = module
+    except (Exception, pytest.fail.Exception):
+        project.failed.append(module.path)
+
+
+def _collect_tests(collector: pytest.Collector) -> Iterator[pytest.Item]:
+    for child in _collect_unnoticed(collector).result:
         if isinstance(child, pytest.Item):
-            child.session.stash.setdefault(_TESTS_KEY, []).append(child)
-        elif is_wanted and isinstance(child, pytest.Directory | pytest.Module | pytest.Class):
-            yield from _import_collector_tree(child, roots)
+            yield child
+        else:
+            yield from _collect_tests(child)
+
+
+def _collect_unnoticed(collector: pytest.Collector) -> pytest.CollectReport:
+    """Call only pytest's basic implementation of the hook, without any plugin's wrapper."""
+    runner = collector.config.pluginmanager.get_plugin("runner")
+    assert runner is not None
+    report: pytest.CollectReport = runner.pytest_make_collect_report(collector)
+    return report
