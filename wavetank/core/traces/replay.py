@@ -343,6 +343,8 @@ def replay_without_defect(trace: Trace) -> ReplayResult | None:
         result: ReplayResult = machine_of(trace).replay_trace(trace)
         if result.findings:
             return ReplayResult("other", result.step, f"it is violated as well: {result.why}")
+        if result.outcome == "undecided":
+            return result
         return ReplayResult("holds", result.step, "the invariant holds")
     model = model_named(trace.model)
     run = run_enabled_steps(trace, trace.config, invariants_to_check(trace, model, only=True))

@@ -2,7 +2,7 @@
 
 A *schedule* is a call of the procedure with a plan of interruptions and turns. Each run lists the
 switch points and the choices after its last one, and so the schedules with one more. A pause or a
-cut-off is first tried at its full length, which shows the moments at which it is worth ending it.
+cut-off gets the lengths of ``traces/interruptions.py``.
 
 A *level* has the schedules with one number of interruptions, in every order of the clients. Those
 with only switches go first. The orders can be countless, so the schedules with turns have a budget
@@ -29,7 +29,6 @@ from wavetank.core.runs.step_failures import small_steps_checked
 from wavetank.core.settings.model_checks import check_model_given
 from wavetank.core.traces.places import (
     ABSENCE_EVENTS,
-    QUICK_FAILURE_SECONDS,
     Injection,
     Interruption,
     When,
@@ -46,6 +45,12 @@ from wavetank.stateful.options.other_configs import has_users_invariants
 from wavetank.stateful.passes.schedule_summary import ScheduleCounts
 from wavetank.stateful.passes.statistics import count_timeline
 from wavetank.stateful.phases.shrinking import ShrinkSession
+from wavetank.stateful.traces.interruptions import (
+    interruptions_at,
+    shorter_lengths,
+    with_length,
+    with_quick_failures,
+)
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine
@@ -78,7 +83,6 @@ SHARED_PAUSE_HEAD_START = 6
 
 MAX_RANDOM_TURNS = 50
 
-MAX_SHORTER_PAUSES = 8
 CHILDREN_WITH_FAULT = 3
 """The schedules with a fault that are sampled from those that one run lists."""
 
@@ -120,17 +124,15 @@ class Schedule:
     def with_length(self, position: int, seconds: float) -> Schedule:
         """Return the schedule in which a pause or a cut-off has another length. 0 is a switch."""
         old = self.plan[position]
-        changed = Injection(evolve(old.place, pause=seconds), old.event)
+        changed = with_length(old, seconds)
         if not seconds:
             changed = Injection(old.place.without_numbers(), Interruption.SWITCH)
         plan = (*self.plan[:position], changed, *self.plan[position + 1 :])
         return evolve(self, plan=plan, is_shortened=True)
 
-    def with_quick_failures(self) -> Schedule:
-        """Return the schedule in which requests fail quickly during its last event, a cut-off."""
-        *earlier, cut_off = self.plan
-        place = evolve(cut_off.place, second=QUICK_FAILURE_SECONDS)
-        return evolve(self, plan=(*earlier, Injection(place, cut_off.event)))
+    def with_last(self, injection: Injection) -> Schedule:
+        """Return the schedule with another form of its last injection."""
+        return evolve(self, plan=(*self.plan[:-1], injection))
 
     def as_script(self) -> MachineScript:
         """Return the script that plays it."""
@@ -372,9 +374,9 @@ class ScheduleSearch:
             self._with_held_write.append(schedule)
         if _ends_with_full_absence(schedule):
             absence = log.clients.absences[-1]
-            if absence.may_fail_quickly and not absence.fails_quickly:
-                level.add(schedule.with_quick_failures())
-            for seconds in _spread(absence.shorter_lengths()):
+            if (quick := with_quick_failures(schedule.plan[-1], absence)) is not None:
+                level.add(schedule.with_last(quick))
+            for seconds in shorter_lengths(absence):
                 level.add(schedule.with_length(len(schedule.plan) - 1, seconds))
         parent = evolve(schedule, penalty=schedule.penalty + self._is_repetition(schedule, log))
         for child in _with_turn(parent, log.clients):
@@ -433,7 +435,7 @@ class ScheduleSearch:
         if not absences:
             return schedule
         first = absences[0]
-        for seconds in (0, *_spread(first.shorter_lengths()), first.length):
+        for seconds in (0, *shorter_lengths(first), first.length):
             shorter = schedule
             for position, absence in zip(positions, absences, strict=False):  # they end together
                 shorter = shorter.with_length(
@@ -455,12 +457,6 @@ def _ends_with_full_absence(schedule: Schedule) -> bool:
     return events[-1] in ABSENCE_EVENTS and events.count(events[-1]) == 1
 
 
-def _spread(lengths: list[float]) -> list[float]:
-    """Keep the shortest and the longest lengths, if there are too many."""
-    half = MAX_SHORTER_PAUSES // 2
-    return lengths if len(lengths) <= MAX_SHORTER_PAUSES else lengths[:half] + lengths[-half:]
-
-
 def _with_turn(parent: Schedule, clients: ClientLog) -> Iterator[Schedule]:
     """Yield the schedules with one more turn, after the plan of a run."""
     for choice in clients.choices:
@@ -474,16 +470,13 @@ def _with_interruption(parent: Schedule, clients: ClientLog) -> Iterator[Schedul
     The point after a call differs from that before the next one only by the code between them. A
     pause costs more than a switch, but one that another client shares is rare.
     """
-    for place, stack, may_switch, pause, cut_off in clients.points:
-        is_after = place.when is When.AFTER
-        if may_switch:
-            switch = Injection(place, Interruption.SWITCH)
-            yield parent.then(switch, (stack, is_after), is_after)
-        if pause != 0:
-            seconds = clients.default_pause if pause is None else pause
-            injection = Injection(evolve(place, pause=seconds), Interruption.PAUSE)
-            penalty = -parent.penalty - SHARED_PAUSE_HEAD_START if clients.pauses else 1 + is_after
-            yield parent.then(injection, (stack, is_after, Interruption.PAUSE), penalty)
-        if cut_off:
-            injection = Injection(evolve(place, pause=cut_off), Interruption.CUT_OFF)
-            yield parent.then(injection, (stack, is_after, Interruption.CUT_OFF), 1 + is_after)
+    for point in clients.points:
+        is_after = point.place.when is When.AFTER
+        for injection in interruptions_at(point, clients):
+            if injection.event is Interruption.SWITCH:
+                penalty = int(is_after)
+            elif injection.event is Interruption.PAUSE and clients.pauses:
+                penalty = -parent.penalty - SHARED_PAUSE_HEAD_START
+            else:
+                penalty = 1 + is_after
+            yield parent.then(injection, (point.stack, is_after, injection.event), penalty)
