@@ -25,6 +25,7 @@ from wavetank.core.errors import BadInput, require_known
 from wavetank.core.files.bundled_files import is_bundled, resolve_bundled
 from wavetank.core.models import huntable_model_names, model_named
 from wavetank.core.output.safe_text import escape_output
+from wavetank.core.traces.branches import describe_unchecked
 from wavetank.core.traces.controllers import only_needed_controllers
 from wavetank.core.traces.replay import replay
 from wavetank.core.traces.trace import Trace
@@ -178,12 +179,14 @@ def _render(trace: Trace, format: str) -> tuple[str, str]:
             from wavetank.report.viewer.session import with_all_steps
 
             data = build_page_data(with_all_steps(trace))
-            verdict = f"{trace.invariant} {data['verdict']}"
+            verdict = describe_unchecked(trace) or f"{trace.invariant} {data['verdict']}"
             if data.get("violations"):
                 verdict = "{invariant} is violated in step {step}".format_map(data["violations"][0])
             return render_page(trace, data), verdict
         outcome = None if needs_users_code(trace) else replay(trace)
         verdict = f"{trace.invariant} {describe_current_verdict(trace, outcome)}"
+        if outcome is None or not outcome.findings:
+            verdict = describe_unchecked(trace) or verdict
         if format == "mermaid":
             from wavetank.report.mermaid import render_mermaid
 

@@ -16,7 +16,7 @@ from typing import Any
 import pytest
 from attrs import evolve
 
-from wavetank.core.defects.defect import Anomaly
+from wavetank.core.defects.defect import Anomaly, Defect
 from wavetank.core.errors import BadInput
 from wavetank.core.extensions import invariants_for, load_extensions
 from wavetank.core.files.input_warnings import listen_for_warnings
@@ -95,7 +95,7 @@ class TraceFile(pytest.File):
     def _build_items(self) -> Iterator[pytest.Item]:
         try:
             trace = self._read()
-            defect = defect_of(trace)
+            defect = _defect_shown_by(trace)
         except BadInput as error:
             yield TraceItem.from_parent(self, name="is_readable", error=error)
             return
@@ -132,6 +132,12 @@ class TraceFile(pytest.File):
             failed = failed_imports(self.session)
             hint = f"; these tests could not be imported: {', '.join(failed)}" if failed else ""
             raise BadInput(f"{error}{hint}") from None
+
+
+def _defect_shown_by(trace: Trace) -> Defect | None:
+    """A run that was saved without a violation is expected to hold, even with its defect."""
+    defect = defect_of(trace)
+    return None if trace.verdict == "held" else defect
 
 
 def _has_code(trace: Trace) -> bool:
@@ -189,7 +195,7 @@ class TraceItem(_Item):
             self._check(self.trace)
 
     def _check(self, trace: Trace) -> None:
-        defect = defect_of(trace)
+        defect = _defect_shown_by(trace)
         if self.clean:
             outcome = replay_without_defect(trace)
             if outcome is not None and outcome.outcome != "holds":

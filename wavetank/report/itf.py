@@ -15,6 +15,7 @@ from typing import Any
 import attrs
 
 from wavetank.core.defects.bank import put_back
+from wavetank.core.traces.branches import describe_unchecked
 from wavetank.core.traces.replay import defect_of
 from wavetank.core.traces.trace import Trace
 from wavetank.model.stored_names import stored_field_name, stored_name
@@ -41,6 +42,8 @@ def render_itf(trace: Trace) -> str:
         if reproduces
         else f"the saved violation of {trace.invariant} does not reproduce",
     }
+    if not timeline.findings and (unchecked := describe_unchecked(trace)):
+        meta |= {"status": "undecided", "description": unchecked}
     document = {"#meta": meta, "vars": [name for name in states[0] if name != "#meta"]}
     cycle = [number for number, step in enumerate(timeline.steps) if step.phase == "cycle"]
     loop = {"loop": cycle[0]} if cycle and timeline.recovery and timeline.recovery.certain else {}

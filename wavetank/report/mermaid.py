@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from textwrap import wrap
 
 from wavetank.core.scene import Arrow, Event, Fate, MessageKind
+from wavetank.core.traces.branches import describe_unchecked
 from wavetank.core.traces.trace import Trace
 from wavetank.report.focus import EventRanker, current_evidence
 from wavetank.report.output_file import MERMAID_TAG
@@ -49,7 +50,7 @@ def render_mermaid(trace: Trace) -> str:
         lines += ["rect rgba(255, 0, 0, 0.12)", *body, "end"] if step.violated else body
         previous = number
     verdict = (
-        "saved with no violation"
+        describe_unchecked(trace) or "saved with no violation"
         if trace.verdict == "held"
         else f"{trace.invariant} {describe_verdict(trace)}"
     )

@@ -22,6 +22,7 @@ from wavetank.core.models import model_named
 from wavetank.core.proofs.refinement import refinement_invariant, refinement_names
 from wavetank.core.runs.run import state_after
 from wavetank.core.scene import Arrow, Card, Event, Fact, Lane, MessageKind, Note, is_lost
+from wavetank.core.traces.branches import tests_left_out, unchecked_on_branch
 from wavetank.core.traces.drift import DriftDetector, SkippedStep
 from wavetank.core.traces.machines import loaded_machines
 from wavetank.core.traces.outage_section import parse_outage
@@ -65,12 +66,14 @@ def build_page_data(trace: Trace) -> dict[str, Any]:
     }
     if trace.verdict == "held":
         data["violations"] = encode_violations(_find_violations(trace))
-        data["unchecked"] = list(unchecked_tests(trace).items())
+        data["unchecked"] = list((unchecked_on_branch(trace) | unchecked_tests(trace)).items())
     return data
 
 
 def unchecked_tests(trace: Trace) -> dict[str, str]:
     """Return the trace's own check or test, or else the machines of ``--with``, with a reason."""
+    if left_out := tests_left_out(trace):
+        return left_out
     reason = "The viewer does not evaluate the claims and assertions of {}."
     if trace.machine is not None:
         test = trace.required_test or trace.machine.name
@@ -167,9 +170,8 @@ def _provenance_rows(trace: Trace) -> list[list[str]]:
         rows.append(["machine", f"{trace.machine.name} in {trace.machine.file}"])
     if trace.seed is not None:
         rows.append(["seed", str(trace.seed)])
-    rows.extend(
-        [name.replace("_", " "), version] for name, version in sorted(trace.made_by.items())
-    )
+    made_by = sorted(trace.made_by.items())
+    rows.extend([name.replace("_", " "), value] for name, value in made_by if value)
     return rows
 
 

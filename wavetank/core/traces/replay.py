@@ -45,6 +45,7 @@ from wavetank.core.runs.step_failures import (
     record_progress,
     running_step,
 )
+from wavetank.core.traces.branches import describe_unchecked
 from wavetank.core.traces.controllers import only_needed_controllers
 from wavetank.core.traces.disturbances import why_nothing_is_tested
 from wavetank.core.traces.drift import (
@@ -80,8 +81,8 @@ class ReplayResult:
     - ``outcome``: ``same`` (the trace's invariant is violated), ``other`` (another one is),
       ``holds``, ``not_enabled`` (no violation, but a needed step is impossible), ``corrected`` (a
       correction of the model has removed the violation), ``undecided`` (the saved steps hold, but
-      there are too many other targets to try), or ``unchecked`` (the steps of a plain test were
-      replayed).
+      there are too many variants to try, or a branch leaves its invariant unchecked), or
+      ``unchecked`` (the steps of a plain test were replayed).
     - ``step``: the step at which that was seen, counted from 1.
     - ``why``: a description of the outcome.
     - ``findings``: the violations.
@@ -180,7 +181,10 @@ def replay(trace: Trace) -> ReplayResult:
         if (machine := machine_of(trace)) is not None:
             result: ReplayResult = machine.replay_trace(trace)
             return _with_drift(trace, result) if trace.earlier_release else result
-        return _with_other_targets(trace, _replay_on_model(trace))
+        result = _with_other_targets(trace, _replay_on_model(trace))
+        if not result.findings and (unchecked := describe_unchecked(trace)):
+            return attrs.evolve(result, outcome="undecided", why=unchecked)
+        return result
 
 
 def _with_other_targets(trace: Trace, saved: ReplayResult) -> ReplayResult:
@@ -332,12 +336,13 @@ def _watchdog_interval(trace: Trace) -> float:
 
 
 def replay_without_defect(trace: Trace) -> ReplayResult | None:
-    """Replay a trace without its defect; it should hold. Returns None if it has no defect.
+    """Replay a trace without its defect; it should hold. Returns None if it shows no defect.
 
     Steps that are not enabled are skipped, because the clean model may never have sent a message.
     """
     defect = defect_of(trace)
-    if defect is None or isinstance(defect, Anomaly) or trace.required_test:
+    has_no_violation = trace.verdict == "held"
+    if defect is None or isinstance(defect, Anomaly) or trace.required_test or has_no_violation:
         return None
     if trace.is_own_check:
         result: ReplayResult = machine_of(trace).replay_trace(trace)

@@ -176,11 +176,12 @@ class Trace:
     - ``evidence``: the messages that the invariant yielded.
     - ``verdict``: ``violated``; for ``eventually``, ``livelock`` (a state repeats) or
       ``not_reached`` (the bound was hit without a repetition); or ``held``, for a recorded session
-      without a violation.
+      or a branch without a violation.
     - ``digests``: the digests of the initial state and of the state after each action; may be
       empty. A long trace may have "" for most states.
     - ``driver``, ``seed``: how the trace was found.
     - ``made_by``: the versions of wavetank and Python, and the extensions that the trace needs.
+      A branch of the viewer also names what it has not checked (``branches``).
     - ``manifests``: the paths of the manifests that the configuration came from, if any.
     - ``version``: the format, which determines how ``digests`` were computed.
     - ``loop``: the repeating steps of a livelock whose fair order differs from the model's rounds.

@@ -15,6 +15,7 @@ from wavetank.core.errors import BadInput
 from wavetank.core.extensions import loaded_extensions
 from wavetank.core.runs.run import Run, state_digests
 from wavetank.core.runs.step_failures import NO_STEP_RAISES, STEP_ERRORS, running_step
+from wavetank.core.traces.branches import BRANCH_DRIVER, unconverged_invariants, with_unchecked
 from wavetank.core.traces.drift import SkippedStep
 from wavetank.core.traces.record import build_trace, describe_provenance
 from wavetank.core.traces.replay import defect_of, replay_steps
@@ -41,9 +42,6 @@ from wavetank.report.page_data import (
 from wavetank.report.timeline import Timeline
 from wavetank.report.viewer.step_checks import StepChecks
 
-DRIVER_NAME = "interactive"
-"""The driver recorded in the traces that a session saves."""
-
 
 def empty_trace(
     model: str, config: Any, defect: str | None = None, manifests: Sequence[str] = ()
@@ -57,14 +55,14 @@ def empty_trace(
         (),
         defect,
         "held",
-        driver=DRIVER_NAME,
+        driver=BRANCH_DRIVER,
         manifests=tuple(manifests),
     )
 
 
 def with_all_steps(trace: Trace) -> Trace:
     """Return a trace to view. A saved branch that goes past its violation must not end there."""
-    if trace.driver != DRIVER_NAME or trace.verdict != "violated":
+    if trace.driver != BRANCH_DRIVER or trace.verdict != "violated":
         return trace
     with put_back(defect_of(trace)):
         ends_early = len(list(replay_steps(trace))) < len(trace.actions)
@@ -146,12 +144,21 @@ class InteractiveSession:
 
     def _unchecked(self) -> dict[str, str]:
         """Return the checks that a branch leaves open, each with the reason."""
+        return self._unconverged() | unchecked_tests(self._original)
+
+    def _unconverged(self) -> dict[str, str]:
+        """Return the loaded trace's ``eventually`` invariants that lack a verdict, with reasons."""
         original = self._original
-        unchecked = unchecked_tests(original)
-        liveness = (each.name for each in self._checks.invariants if each.kind is Kind.EVENTUALLY)
-        if original.invariant in liveness and self.timeline.recovery is None:
-            unchecked[original.invariant] = "It must hold in the end, so run until converged."
-        return unchecked
+        liveness = {each.name for each in self._checks.invariants if each.kind is Kind.EVENTUALLY}
+        names = unconverged_invariants(original)
+        if original.invariant in liveness and not original.is_own_check:
+            names.append(original.invariant)
+        if not names or self.timeline.recovery is None:
+            return dict.fromkeys(names, "It must hold in the end, so run until converged.")
+        checker = self._checks.at(0).run.checker
+        decided = liveness - checker.waived(self.timeline.state)
+        reason = "It does not apply to this cluster, as when a node or host stays shut down."
+        return {name: reason for name in names if name not in decided}
 
     def _enabled(self, at: int) -> list[Action]:
         step = self.timeline.steps[at]
@@ -219,7 +226,7 @@ class InteractiveSession:
         """Record the outcome of a command, and return the update for the page."""
         self.timeline.end_with(run.findings)
         if run.findings:
-            found = build_trace(run, defect_of(self.trace), DRIVER_NAME, None, digested=False)
+            found = build_trace(run, defect_of(self.trace), BRANCH_DRIVER, None, digested=False)
             self.trace = evolve(found, manifests=self.trace.manifests)
             self._rank_events()
             first, message = 0, f"{found.invariant} is violated."
@@ -320,7 +327,7 @@ class InteractiveSession:
         trace = self.trace
         note = ""
         if trace.verdict == "held" and (violating := self._checks.at(self.last).violating):
-            found = build_trace(violating[0], defect_of(trace), DRIVER_NAME, None, digested=False)
+            found = build_trace(violating[0], defect_of(trace), BRANCH_DRIVER, None, digested=False)
             trace = evolve(found, actions=trace.actions, manifests=trace.manifests)
             note = f". A replay ends at the violation in step {len(found.actions)}."
         if not trace.digests:
@@ -328,5 +335,15 @@ class InteractiveSession:
             trace = evolve(trace, actions=tuple(taken))
             digests = state_digests(self.timeline.model, trace.config, trace.actions)
             trace = evolve(trace, digests=digests, read_inputs=None)
+        if trace.driver == BRANCH_DRIVER:
+            trace = self._with_checks_named(trace)
         path = save_trace(trace, self._folder)
         return {"message": f"Saved {format_count(len(trace.actions), 'step')} as {path}{note}"}
+
+    def _with_checks_named(self, branch: Trace) -> Trace:
+        """Name what is unchecked. Otherwise a replay checks the loaded trace's invariant again."""
+        original = self._original
+        is_checked = not original.is_own_check and original.invariant not in self._unconverged()
+        if branch.verdict == "held" and is_checked:
+            branch = evolve(branch, invariant=original.invariant)
+        return with_unchecked(branch, unchecked_tests(original), self._unconverged())
