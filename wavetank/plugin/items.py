@@ -16,7 +16,7 @@ from typing import Any
 import pytest
 from attrs import evolve
 
-from wavetank.core.defects.defect import Anomaly
+from wavetank.core.defects.defect import Anomaly, Defect
 from wavetank.core.errors import BadInput
 from wavetank.core.extensions import invariants_for, load_extensions
 from wavetank.core.files.input_warnings import listen_for_warnings
@@ -28,7 +28,7 @@ from wavetank.core.platforms import quote_path
 from wavetank.core.traces.controllers import only_needed_controllers
 from wavetank.core.traces.disturbances import why_nothing_is_tested
 from wavetank.core.traces.drift import are_extensions_unchanged
-from wavetank.core.traces.machines import find_machine
+from wavetank.core.traces.machines import find_machine, source_file
 from wavetank.core.traces.replay import (
     ReplayResult,
     defect_of,
@@ -42,7 +42,7 @@ from wavetank.core.traces.trace import Trace
 from wavetank.core.traces.trace_file import read_trace
 from wavetank.invariants.invariant import Kind
 from wavetank.invariants.plurals import format_count
-from wavetank.plugin.project import find_test, import_project_tests
+from wavetank.plugin.project import failed_imports, find_test, import_in_stages
 from wavetank.plugin.real import format_real_confirmation
 from wavetank.plugin.settings import is_brief
 from wavetank.plugin.trace_origins import expects_failure
@@ -95,7 +95,7 @@ class TraceFile(pytest.File):
     def _build_items(self) -> Iterator[pytest.Item]:
         try:
             trace = self._read()
-            defect = defect_of(trace)
+            defect = _defect_shown_by(trace)
         except BadInput as error:
             yield TraceItem.from_parent(self, name="is_readable", error=error)
             return
@@ -120,18 +120,35 @@ class TraceFile(pytest.File):
     def _read(self) -> Trace:
         """Read the trace. If it needs the user's code, load the project's tests first."""
         load_extensions()
-        renames: list[str] = []  # whether only one machine fits depends on all the tests
-        with suppress(BadInput), listen_for_warnings(renames.append):
-            trace = read_trace(self.path)
-            has_code = trace.machine is None or trace.required_test or find_machine(trace.machine)
-            if has_code and not renames:
-                return trace
-        failed = import_project_tests(self.session)
+        for _ in import_in_stages(self.session):
+            renames: list[str] = []  # whether only one machine fits depends on all the tests
+            with suppress(BadInput), listen_for_warnings(renames.append):
+                trace = read_trace(self.path)
+                if _has_code(trace) and not renames:
+                    return trace
         try:
             return read_trace(self.path)
         except BadInput as error:
+            failed = failed_imports(self.session)
             hint = f"; these tests could not be imported: {', '.join(failed)}" if failed else ""
             raise BadInput(f"{error}{hint}") from None
+
+
+def _defect_shown_by(trace: Trace) -> Defect | None:
+    """A run that was saved without a violation is expected to hold, even with its defect."""
+    defect = defect_of(trace)
+    return None if trace.verdict == "held" else defect
+
+
+def _has_code(trace: Trace) -> bool:
+    """Return whether the machine that a trace needs is loaded, and not only one of its name."""
+    if trace.machine is None or trace.required_test:
+        return True
+    machine = find_machine(trace.machine)
+    if machine is None:
+        return False
+    saved = Path(trace.machine.file)
+    return not saved.is_file() or saved.resolve() == Path(source_file(machine)).resolve()
 
 
 class _Item(pytest.Item):
@@ -178,7 +195,7 @@ class TraceItem(_Item):
             self._check(self.trace)
 
     def _check(self, trace: Trace) -> None:
-        defect = defect_of(trace)
+        defect = _defect_shown_by(trace)
         if self.clean:
             outcome = replay_without_defect(trace)
             if outcome is not None and outcome.outcome != "holds":
