@@ -11,12 +11,28 @@ class BadInput(Exception):
     """Invalid user input. The message names the file, line or field, and says what is expected."""
 
 
+class InternalError(BaseException):
+    """A bug in wavetank, or a lack of memory. No ``except Exception`` may swallow it."""
+
+
+class InvariantRaised(Exception):
+    """Error for an invariant function that raised. It is not a finding about the step.
+
+    ``__cause__`` is the original exception, or ``InvariantHangs``.
+    """
+
+
 class PoolLostError(Exception):
     """A pool of workers can run no further task. The message says why."""
 
 
 class WeakPassWarning(UserWarning):
     """A test has passed, but a part of it had no effect or was not checked. The text says which."""
+
+
+def is_out_of_memory(error: BaseException) -> bool:
+    """Return whether an error is a ``MemoryError``, or has been raised from one."""
+    return isinstance(error, MemoryError) or isinstance(error.__cause__, MemoryError)
 
 
 @contextmanager

@@ -33,7 +33,7 @@ class UserFrames:
         """Continue the traceback into the failed invariant, and hide wavetank's last frames."""
         if "wavetank.core.runs.step_failures" not in sys.modules:
             return
-        from wavetank.core.runs.step_failures import InvariantRaised
+        from wavetank.core.errors import InvariantRaised
 
         error = call.excinfo.value
         name = getattr(getattr(node, "trace", None), "invariant", getattr(error, "name", ""))

@@ -4,15 +4,16 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Iterator
+from traceback import walk_tb
 from typing import Any
 
 import pytest
 
-from wavetank.core.errors import BadInput
+from wavetank.core.errors import BadInput, InternalError, InvariantRaised
 from wavetank.core.models import model_named
 from wavetank.core.platforms import relative_path
+from wavetank.core.runs.internal_errors import describe_internal_error, is_internal_error
 from wavetank.core.runs.run import Run
-from wavetank.core.runs.step_failures import InvariantRaised
 from wavetank.core.traces.machines import find_machine
 from wavetank.core.traces.record import build_trace
 from wavetank.core.traces.saving import save_traces
@@ -31,6 +32,12 @@ from wavetank.report.terminal import brief_trace, format_explanation, format_fai
 
 def report_violations(item: pytest.Item, error: BaseException, report: Any) -> None:
     """Save the counterexamples attached to a test failure, and add their steps to the report."""
+    if _is_internal(item, error):
+        report.sections.insert(0, ("internal error", _describe_internal(error)))
+        if hasattr(report, "wasxfail"):  # the expected failure has not been shown
+            del report.wasxfail
+            report.outcome = "failed"
+        return
     if hasattr(report, "wasxfail"):
         return
     counterexamples = [_save_and_format(item, violation) for violation in _find_violations(error)]
@@ -55,6 +62,21 @@ def report_violations(item: pytest.Item, error: BaseException, report: Any) -> N
         report.longrepr = text
     elif text:
         report.longrepr = f"{text}\n(-vv shows the Python traceback)"
+
+
+def _is_internal(item: pytest.Item, error: BaseException) -> bool:
+    """A test that does not use wavetank may run out of memory too."""
+    if list(_find_violations(error)) or not is_internal_error(error):
+        return False
+    modules = (str(frame.f_globals.get("__name__")) for frame, _ in walk_tb(error.__traceback__))
+    has_run = any(
+        e.startswith("wavetank.") and not e.startswith("wavetank.plugin") for e in modules
+    )
+    return has_run or "tank_simulation" in getattr(item, "fixturenames", ())
+
+
+def _describe_internal(error: BaseException) -> str:
+    return f"{describe_internal_error(error)}\nThis is no counterexample, and no trace is saved."
 
 
 def save_and_summarize(item: pytest.Item, trace: Trace) -> str:
@@ -83,7 +105,7 @@ def _save_and_format_plain_test(item: pytest.Item, error: BaseException, report:
 
             traces[0] = with_fix(item, traces[0])
         return [_save_and_format_trace(item, each) for each in traces]
-    except Exception as problem:  # the test may have patched anything; its own failure must show
+    except (Exception, InternalError) as problem:  # the test may have patched anything
         report.sections.append(("counterexample", f"the steps cannot be replayed: {problem!r}"))
         return []
 

@@ -7,12 +7,12 @@ import pytest
 from attrs import evolve, frozen
 
 from tests.support.clock import compute_forever, sleep_forever
+from wavetank.core.errors import InvariantRaised
 from wavetank.core.runs.run import Run, clear_initial_state_cache, sampled_digests, state_digests
 from wavetank.core.runs.shrink import shrink
 from wavetank.core.runs.step_failures import (
     NO_STEP_HANGS,
     NO_STEP_RAISES,
-    InvariantRaised,
     hang_watchdog,
     small_steps_checked,
 )

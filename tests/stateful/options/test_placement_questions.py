@@ -9,8 +9,8 @@ from hypothesis.stateful import invariant
 from tests.stateful.apps import deployment, node, run_test, with_resources
 from tests.stateful.test_workers import accepted  # noqa: F401
 from wavetank import BadInput, Question, Z3Disagreement, always, place
+from wavetank.core.errors import InvariantRaised
 from wavetank.core.output.brief import briefly
-from wavetank.core.runs.step_failures import InvariantRaised
 from wavetank.engine.placement import _decide_placement_of_objects
 from wavetank.invariants.feasibility import z3_checks
 from wavetank.invariants.feasibility.deciders import exact

@@ -19,9 +19,9 @@ from typing import Any
 import attrs
 
 from wavetank.core.algorithms.chunks import halvings, without_chunks
+from wavetank.core.errors import InvariantRaised
 from wavetank.core.runs.run import Run, describe_unknown_value, why_not_enabled
 from wavetank.core.runs.shrink_attempts import ShrinkAttempts
-from wavetank.core.runs.step_failures import InvariantRaised
 from wavetank.model.cluster.legacy_switches import LEGACY_FIELDS
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action, Model

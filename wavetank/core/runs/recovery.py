@@ -31,12 +31,12 @@ from typing import Generic
 
 from attrs import define
 
+from wavetank.core.errors import InvariantRaised
 from wavetank.core.runs.guards import GuardCache
 from wavetank.core.runs.pending_retries import RetryAllowance, steps_until, useful_retries
 from wavetank.core.runs.runaways import RUNAWAY_ROUNDS, is_runaway
 from wavetank.core.runs.step_failures import (
     STEP_ERRORS,
-    InvariantRaised,
     begin_step,
     end_step,
     finding_for_error,

@@ -13,9 +13,10 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import NoReturn
 
-from wavetank.core.errors import BadInput
+from wavetank.core.errors import BadInput, InvariantRaised, is_out_of_memory
 from wavetank.core.interrupts import deadlines
 from wavetank.core.interrupts.deadlines import ThreadUsage
+from wavetank.core.runs.internal_errors import is_internal_error
 from wavetank.invariants.evaluation import Finding
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.invariants.statements import Symptom, attach_symptom
@@ -44,19 +45,23 @@ class InvariantHangs(Exception):
     """Error for an invariant function that does not terminate."""
 
 
-class InvariantRaised(Exception):
-    """Error for an invariant function that raised. It is not a finding about the step.
-
-    ``__cause__`` is the original exception, or :class:`InvariantHangs`.
-    """
+class InternalFinding(Finding):
+    """A violation of ``no_step_raises`` in which only wavetank's code has had a part."""
 
 
 def raise_invariant_error(error: BaseException) -> NoReturn:
     """Raise ``InvariantRaised`` for an error that occurred while checking invariants."""
+    raise_if_out_of_memory(error)
     if isinstance(error, StepHangs):
         message = f"an invariant does not terminate ({error})"
         error = InvariantHangs(message).with_traceback(error.__traceback__)
     raise InvariantRaised(describe_error(error)) from error
+
+
+def raise_if_out_of_memory(error: BaseException) -> None:
+    """Raise a ``MemoryError`` again. It says nothing about the step or check that has met it."""
+    if is_out_of_memory(error):
+        raise error
 
 
 def describe_error(error: BaseException) -> str:
@@ -178,6 +183,7 @@ def finding_for_error(action: Action, error: BaseException) -> Finding:
 
     Raises ``BadInput`` if a user's program violated its contract, which is not a finding.
     """
+    raise_if_out_of_memory(error)
     if isinstance(error, NoProgram):
         raise BadInput(str(error)) from None
     if isinstance(error, StepHangs):
@@ -197,7 +203,8 @@ def finding_for_error(action: Action, error: BaseException) -> Finding:
             "" if last is None else f" ({Path(last.filename).name}:{last.lineno}, {last.name})"
         )
         message = f"{action.sentence()}: {describe_error(error)}{location}"
-    return Finding(NO_STEP_RAISES, (attach_symptom(message, _symptom_of_error(error)),))
+    kind = InternalFinding if is_internal_error(error) else Finding
+    return kind(NO_STEP_RAISES, (attach_symptom(message, _symptom_of_error(error)),))
 
 
 def _symptom_of_error(error: BaseException) -> Symptom:

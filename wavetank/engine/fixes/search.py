@@ -25,7 +25,7 @@ from itertools import count
 from textwrap import shorten, wrap
 from typing import Any
 
-from wavetank.core.errors import BadInput
+from wavetank.core.errors import BadInput, InternalError
 from wavetank.core.output.failure_listener import announce_interrupt
 from wavetank.core.output.status_line import status_line_of_test
 from wavetank.core.runs.run import Run
@@ -119,7 +119,7 @@ def search_for_fix(
     except KeyboardInterrupt:
         announce_interrupt()
         lines = search.describe_interruption("before the search was interrupted")
-    except Exception as error:  # the failure itself must still be reported
+    except (Exception, InternalError) as error:  # the failure itself must still be reported
         lines = [f"none found: the search raised {error!r:.200}"]
     if search.fix is not None:
         patch, description, diff = search.fix

@@ -14,11 +14,11 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.core.algorithms.round_robin import interleave
-from wavetank.core.errors import BadInput
+from wavetank.core.errors import BadInput, InvariantRaised
 from wavetank.core.extensions import is_user_invariant
 from wavetank.core.runs.run import Run, initial_state
 from wavetank.core.runs.step_cache import StepCache
-from wavetank.core.runs.step_failures import NO_STEP_HANGS, NO_STEP_RAISES, InvariantRaised
+from wavetank.core.runs.step_failures import NO_STEP_HANGS, NO_STEP_RAISES
 from wavetank.core.variants.restrictions import cluster_config, with_cluster_config
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, Kind

@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any
 from attrs import evolve
 
 from wavetank.core.defects.bank import put_back
+from wavetank.core.errors import InternalError
 from wavetank.core.extensions import invariants_for, lookup_invariant
 from wavetank.core.models import model_named
 from wavetank.core.runs.run import Run
@@ -125,7 +126,7 @@ def search_deviation_impact(deviation: Trace) -> DeviationImpact | None:
             clean = harm and harm.trace and replay_without_defect(harm.trace)
     except KeyboardInterrupt:
         return DeviationImpact(None, small_steps_checked() - began, stopped_by=STOPPED_BY_INTERRUPT)
-    except Exception as error:  # the deviation must be reported in any case
+    except (Exception, InternalError) as error:  # the deviation must be reported in any case
         why = f"{type(error).__name__}: {error}".splitlines()[0]
         return DeviationImpact(None, small_steps_checked() - began, stopped_by=why)
     if harm and harm.trace and clean and clean.outcome != "holds":

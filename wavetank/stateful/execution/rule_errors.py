@@ -22,6 +22,14 @@ if TYPE_CHECKING:
     from wavetank.stateful.execution.execution import Execution
 
 
+def is_violation(execution: Execution[Any], rule: str, error: BaseException) -> bool:
+    """Return whether an error during a call of this rule comes from a claim or an invariant."""
+    run = execution.run
+    if execution.running != rule or run.findings:
+        return True
+    return invariant_that_raised(error, run.checker.invariants) is not None
+
+
 class RuleErrors:
     """Judges the errors of a ``rule`` whose call begins now, and is recorded in ``log``."""
 
@@ -34,10 +42,7 @@ class RuleErrors:
 
     def is_violation(self, error: BaseException) -> bool:
         """Return whether an error comes from a claim or an invariant."""
-        run = self._execution.run
-        if self._execution.running != self._running or run.findings:
-            return True
-        return invariant_that_raised(error, run.checker.invariants) is not None
+        return is_violation(self._execution, self._running, error)
 
     def is_own(self, error: BaseException) -> bool:
         """Return whether the rule's own code has failed.

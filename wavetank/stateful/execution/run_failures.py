@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator
 from functools import partial
 from typing import Any
 
-from wavetank.core.runs.step_failures import InvariantRaised
+from wavetank.core.errors import InvariantRaised
 from wavetank.invariants.invariant import InvariantViolation, Kind, is_user_declared
 from wavetank.model.api.field_hints import add_field_hint
 from wavetank.stateful.claims.own_invariants import (

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from wavetank.core.errors import InternalError
 from wavetank.core.runs.run import Run
 from wavetank.core.settings.model_checks import check_model_given
 from wavetank.invariants.checker import Checker
@@ -22,7 +23,7 @@ def add_model_violation(setup: MachineSetup, failure: MachineFailure) -> None:
         return
     try:
         lines = list(_describe_violation(setup.selected.safety, failure.run))
-    except Exception as error:  # it must not hide the user's failure
+    except (Exception, InternalError) as error:  # it must not hide the user's failure
         lines = [f"the built-in invariants could not be checked on this run: {error}"]
     if lines:
         add_section(failure.error, MODEL_TITLE, lines)

@@ -11,8 +11,10 @@ from typing import TYPE_CHECKING, Any
 
 from attrs import define, field
 
+from wavetank.core.errors import InternalError
 from wavetank.core.output.failure_listener import announce_interrupt
 from wavetank.core.runs.fair_schedule import is_fair_work
+from wavetank.core.runs.internal_errors import is_internal_error
 from wavetank.core.runs.shrink import shrink, steps_of_batches
 from wavetank.core.runs.step_cache import StepCache
 from wavetank.core.traces.places import DELAY_EVENTS, Injection
@@ -119,6 +121,10 @@ class _Shrinker:
             again = rerun_script(self._machine, script, self._session)
         except NotConverged:
             return None
+        except (Exception, InternalError) as error:
+            if not is_internal_error(error):
+                raise
+            return None  # the failure that has been found must still be reported
         return again if again is not None and again.is_like(self._found) else None
 
     def _attempt(self, entries: Iterable[Action | RuleInvocation]) -> ScriptEntries | None:

@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING, Any, TypeAlias, TypeVar
 
 from attrs import frozen
 
+from wavetank.core.runs.internal_errors import as_internal_error, is_internal_error
 from wavetank.stateful.user_code.call_sites import CallName
 from wavetank.stateful.user_code.snapshots import copy_containers
 
@@ -86,18 +87,25 @@ def rule_call(
         # A machine has its execution in ``_wavetank``, and a client in ``_execution``.
         execution = vars(self).get("_wavetank") or self._execution
         rule_run = execution.rule_run
-        if rule_run is None or not rule_run.is_in_own_code:
-            execution.checks.note_model_read()
-            return view(self, method(self, *args, **kwargs))
-        name = _name_of_call(prefix + method.__name__, public_arguments(args), kwargs)
-        with rule_run.making_call(name, sys._getframe(1)) as record:
-            record.note_arguments(args, kwargs)
-            if as_request is None:
-                result = method(self, *args, **kwargs)
-                rule_run.note_result(result)
-            else:
-                result = as_request(ClientCall(method, self, args, kwargs)).exchange(execution)
-            return view(self, result)
+        try:
+            if rule_run is None or not rule_run.is_in_own_code:
+                execution.checks.note_model_read()
+                return view(self, method(self, *args, **kwargs))
+            name = _name_of_call(prefix + method.__name__, public_arguments(args), kwargs)
+            with rule_run.making_call(name, sys._getframe(1)) as record:
+                record.note_arguments(args, kwargs)
+                if as_request is None:
+                    result = method(self, *args, **kwargs)
+                    rule_run.note_result(result)
+                else:
+                    result = as_request(ClientCall(method, self, args, kwargs)).exchange(execution)
+                return view(self, result)
+        except Exception as error:
+            if not is_internal_error(error):
+                raise
+            if rule_run is not None and rule_run.is_in_own_code:
+                rule_run.stop(as_internal_error(error))
+            raise as_internal_error(error) from error
 
     return call  # type: ignore[return-value]
 

@@ -12,7 +12,7 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.core.defects.bank import defect_named, is_user_defect
-from wavetank.core.errors import BadInput
+from wavetank.core.errors import BadInput, InternalError
 from wavetank.core.extensions import (
     extensions_needed_by,
     extensions_with,
@@ -136,7 +136,7 @@ def _observe(failure: MachineFailure) -> tuple[tuple[Run[Any], Reads] | None, li
 
 def _repeat(failure: MachineFailure) -> MachineFailure | None:
     """Return the same failure on a new instance, or None if its run does not repeat."""
-    with suppress(Exception, InvalidScript):
+    with suppress(Exception, InternalError, InvalidScript):
         machine = new_machine_from(failure.factory or failure.machine, failure.script)
         again, _ = run_script_on_new_machine(machine, failure.script, is_regression_test=True)
         if again is not None and again.is_like(failure):

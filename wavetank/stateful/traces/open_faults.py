@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from traceback import walk_tb
 
+from wavetank.core.errors import InternalError
 from wavetank.core.runs.fair_loops import is_fault
 from wavetank.model.interface import Action
 from wavetank.stateful.claims.own_invariants import original_error
@@ -46,7 +47,7 @@ def lasting_faults(failure: MachineFailure, log: RuleLog) -> list[Action]:
 
 
 def _fails_despite_repair(failure: MachineFailure, fault: Action) -> bool:
-    with suppress(Exception, InvalidScript):
+    with suppress(Exception, InternalError, InvalidScript):
         machine = new_machine_from(failure.factory or failure.machine, failure.script)
         machine._wavetank.calls.heal_at_once(fault)
         again, _ = run_script_on_new_machine(machine, failure.script, is_regression_test=True)

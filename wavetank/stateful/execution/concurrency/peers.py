@@ -9,6 +9,10 @@ from os import strerror
 from typing import TYPE_CHECKING
 
 from wavetank.core.interception.connections import BufferedConnection
+from wavetank.core.runs.internal_errors import as_internal_error, is_internal_error
+from wavetank.stateful.execution.rule_errors import is_violation
+from wavetank.stateful.execution.scripts import is_test_failure
+from wavetank.stateful.execution.user_clock import present_execution
 
 if TYPE_CHECKING:
     from wavetank.stateful.execution.concurrency.runtime import Runtime
@@ -54,9 +58,20 @@ class ClientEnd(BufferedConnection):
         del self._runtime, self._serve, self._task
 
     def _run_server(self) -> None:
+        """A server answers any request, and runs no code of the user's except the checks."""
         __tracebackhide__ = True
+        execution = present_execution()
+        task = self._task
+        assert execution is not None
+        assert task is not None
+        rule = execution.running
         try:
             self._serve()
+        except Exception as error:
+            is_own = is_test_failure(error) and not is_violation(execution, rule, error)
+            if (is_own or is_internal_error(error)) and not task.is_ending:
+                raise as_internal_error(error) from error
+            raise
         finally:
             self.has_ended = True  # a client that is being ended is not woken
         self.on_change()
