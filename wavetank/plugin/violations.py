@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Iterator
+from traceback import walk_tb
 from typing import Any
 
 import pytest
@@ -20,7 +21,6 @@ from wavetank.core.traces.trace import Trace
 from wavetank.invariants.invariant import InvariantViolation, Level
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.validation import InvalidInvariantError
-from wavetank.plugin.interrupts import is_simulation_test
 from wavetank.plugin.items import format_with_headline, report_deviation_impact, save_counterexample
 from wavetank.plugin.real import format_real_confirmation
 from wavetank.plugin.settings import is_brief
@@ -69,8 +69,11 @@ def _is_internal(item: pytest.Item, error: BaseException) -> bool:
     """A test that does not use wavetank may run out of memory too."""
     if list(_find_violations(error)) or not is_internal_error(error):
         return False
-    is_own_item = type(item).__module__.startswith("wavetank.")  # a trace or a hunt
-    return isinstance(error, InternalError) or is_own_item or is_simulation_test(item)
+    modules = (str(frame.f_globals.get("__name__")) for frame, _ in walk_tb(error.__traceback__))
+    has_run = any(
+        e.startswith("wavetank.") and not e.startswith("wavetank.plugin") for e in modules
+    )
+    return has_run or "tank_simulation" in getattr(item, "fixturenames", ())
 
 
 def _describe_internal(error: BaseException) -> str:

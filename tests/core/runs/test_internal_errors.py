@@ -8,6 +8,7 @@ from urllib.parse import urlsplit
 import grpc
 import pytest
 from aetcd import rpc
+from hypothesis import strategies
 from hypothesis.stateful import invariant, rule
 
 from tests.programs.libraries.machines import Etcd, Kube
@@ -185,6 +186,17 @@ def test_an_invariant_that_raises_while_a_server_waits_is_a_counterexample():
     error = error_of(Checked)
     assert isinstance(error, ValueError)
     assert error.wavetank_trace.invariant == "is_number"
+
+
+def test_an_error_of_a_strategy_is_not_internal():
+    class Drawing(Etcd):
+        @rule(number=strategies.builds(int, strategies.just("x")))
+        def use(self, number):
+            self.run_for(number)
+
+    error = error_of(Drawing)
+    assert isinstance(error, ValueError)
+    assert not is_internal_error(error.with_traceback(error.__traceback__.tb_next.tb_next))
 
 
 def test_a_warning_of_a_pass_is_no_failure_even_as_an_error():

@@ -86,10 +86,14 @@ def _fill_most_of_stack(frames: list[FrameType]) -> bool:
 
 
 def _last_own_entry(entry: TracebackType | None) -> TracebackType | None:
+    """Return None if pytest or Hypothesis has taken over since, as for a fixture or a strategy."""
     last = None
     while entry is not None:
-        if _module_of(entry.tb_frame).startswith("wavetank."):
+        package = _module_of(entry.tb_frame).partition(".")[0]
+        if package == "wavetank":
             last = entry
+        elif package in ("_pytest", "pluggy", "hypothesis"):
+            last = None
         entry = entry.tb_next
     return last
 
