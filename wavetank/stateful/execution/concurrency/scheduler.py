@@ -123,7 +123,7 @@ class Scheduler:
         self._calls: dict[Task, CallRecord] = {}
         self._numbers = runtime.numbers
         self._call_numbers: Counter[Task] = Counter()
-        self._spins = SpinDetector()
+        self._spins = SpinDetector(rule_run.began)
         self._stalls = StallDetector(execution.time.now)
         self.pauses = Pauses(execution, self._log, 0)
         self.running: Task | None = None
@@ -352,6 +352,7 @@ class Scheduler:
         while time.now < self._stop_at:
             for client in self.pauses.end_due():
                 self._defer_timeouts(client, 0)
+                self._spins.note_pause(client, time.now)
             is_handed_over = successor is not None and successor is not self._looking
             if self._conditions() and not is_handed_over:
                 time.step_until(self._have_all_woken, time.now)
@@ -513,7 +514,7 @@ class Scheduler:
         task = self.present
         time = self._execution.time
         if seconds <= 0 or is_ready():
-            if spin := self._spins.seconds_for_poll(task):
+            if spin := self._spins.seconds_for_poll(task, time.now):
                 self._rule_run.note_wait(sys._getframe())
                 self._suspend(Wait(time.after(spin), is_local=True))
             return bool(is_ready())
@@ -697,7 +698,7 @@ class Scheduler:
             self._stalls.note_call(principal, call, counters, now)
             if not task.is_background:
                 self._stop_if_stuck(caller)
-        if seconds := self._spins.seconds_for(principal, call):
+        if seconds := self._spins.seconds_for(principal, call, now):
             self._defer_timeouts(task.client, seconds)
             self._move_to_end(task)
             self._suspend(Wait(now + seconds))

@@ -7,6 +7,8 @@ from collections.abc import Hashable, Iterable, Mapping, Sequence
 from math import inf
 from types import FrameType
 
+from attrs import Factory, define
+
 from wavetank.stateful.execution.call_records import CallRecord
 from wavetank.stateful.execution.concurrency.tasks import Task, TaskKind
 from wavetank.stateful.execution.endless_loops import (
@@ -19,7 +21,11 @@ from wavetank.stateful.runtime.callers import NotSimulated
 
 FREE_EQUAL_CALLS = 8
 FREE_CALLS = 50
-"""A line takes no time until it has had this many equal results, or any, without a wait."""
+"""A line takes no time until it has had this many equal results, or any, without a wait.
+
+After a wait it may have the larger number of equal results, since a loop that sleeps between its
+bursts of requests does not spin.
+"""
 
 FIRST_SPIN_SECONDS = 2**-10
 """The time that it then takes. That doubles up to a second."""
@@ -76,30 +82,62 @@ def _spin_seconds(excess: int) -> float:
     return min(FIRST_SPIN_SECONDS * 2.0 ** min(excess - 1, 10), 1) if excess > 0 else 0
 
 
-class SpinDetector:
-    """A real client that polls without sleeping stops neither the others nor the clock."""
+@define
+class _Spin:
+    """What a task has repeated since it last waited. Time up to ``until`` is no wait of its own."""
 
-    def __init__(self) -> None:
-        self._counts: defaultdict[Task, Counter[Hashable]] = defaultdict(Counter)
+    until: float
+    free_equal_calls: int = FREE_EQUAL_CALLS
+    counts: Counter[Hashable] = Factory(Counter)
+
+
+class SpinDetector:
+    """A real client that polls without sleeping stops neither the others nor the clock.
+
+    A task has waited, in whichever way, if more time has passed than it was slowed down by.
+    """
+
+    def __init__(self, now: float) -> None:
+        self._began = now
+        self._spins: dict[Task, _Spin] = {}
 
     def note_wait(self, task: Task) -> None:
-        """Record that a task lets time pass by itself."""
-        self._counts.pop(task, None)
+        """Record that a task lets time pass by itself, even while a call of its is slowed down."""
+        if task in self._spins:
+            self._spins[task].counts.clear()
 
-    def seconds_for(self, task: Task, call: CallRecord) -> float:
+    def note_pause(self, client: int, now: float) -> None:
+        """Record that the time up to now is no wait of a client's tasks, since it was held up."""
+        for task, spin in self._spins.items():
+            if task.client == client:
+                spin.until = max(spin.until, now)
+
+    def seconds_for(self, task: Task, call: CallRecord, now: float) -> float:
         """Count a call that has returned, and return the time that it has taken."""
-        counts = self._counts[task]
+        spin = self._spin_of(task, now)
+        counts = spin.counts
         outcome = call.stack, str(call), call.result
         counts.update((outcome, call.stack))
-        excess = max(counts[outcome] - FREE_EQUAL_CALLS, counts[call.stack] // FREE_CALLS - 1)
-        return _spin_seconds(excess)
+        excess = max(counts[outcome] - spin.free_equal_calls, counts[call.stack] // FREE_CALLS - 1)
+        return self._slow_down(spin, excess, now)
 
-    def seconds_for_poll(self, task: Task) -> float:
+    def seconds_for_poll(self, task: Task, now: float) -> float:
         """Count a wait that could end at once, and return the time that it takes."""
-        counts = self._counts[task]
-        counts["polls"] += 1
-        batches, rest = divmod(counts["polls"], FREE_POLLS)
-        return 0 if rest else _spin_seconds(batches)
+        spin = self._spin_of(task, now)
+        spin.counts["polls"] += 1
+        batches, rest = divmod(spin.counts["polls"], FREE_POLLS)
+        return 0 if rest else self._slow_down(spin, batches, now)
+
+    def _spin_of(self, task: Task, now: float) -> _Spin:
+        spin = self._spins.get(task) or _Spin(self._began)
+        self._spins[task] = _Spin(now, FREE_CALLS) if now > spin.until else spin
+        return self._spins[task]
+
+    @staticmethod
+    def _slow_down(spin: _Spin, excess: int, now: float) -> float:
+        seconds = _spin_seconds(excess)
+        spin.until = max(spin.until, now + seconds)
+        return seconds
 
 
 class StallDetector:
