@@ -144,6 +144,7 @@ def test_plugin_imports_nothing_heavy_in_an_unrelated_run(site: Path, project: P
         *("core", "core.context_variables", "core.errors", "core.platforms"),
         *("core.files", "core.files.bundled_files", "core.files.own_files"),
         *("core.files.temporary_files", "core.interrupts", "core.interrupts.signals"),
+        *("core.interrupts.forced_exit", "core.interrupts.lost_interrupts"),
         *("core.modules", "core.modules.added_invariants"),
         *("core.output", "core.output.brief", "core.output.failure_listener"),
         *("core.output.log_commands", "core.output.safe_text", "core.output.status_line"),

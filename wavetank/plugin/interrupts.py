@@ -9,15 +9,16 @@ from __future__ import annotations
 
 import os
 import signal
+import sys
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext, suppress
 from typing import TYPE_CHECKING, Any
 
 import pytest
 
 from wavetank.core.interrupts.signals import (
-    RaiseOnce,
     handling_interrupts,
+    raising_once,
     sigterm_as_interrupt,
 )
 from wavetank.core.output.brief import briefly
@@ -48,9 +49,20 @@ def keeping_failures(item: pytest.Item) -> Iterator[None]:
     with ExitStack() as stack:
         if is_simulation_test(item):
             stack.enter_context(sigterm_as_interrupt())
-            stack.enter_context(handling_interrupts(RaiseOnce()))
+            stack.enter_context(raising_once())
         stack.enter_context(listening(_Listener(item)))
         yield
+
+
+def ending_when_interrupted(item: pytest.Item) -> AbstractContextManager[None]:
+    """Let no code of a plain test or a replay swallow an interrupt. A machine's runner does so."""
+    items = sys.modules.get("wavetank.plugin.items")
+    is_replay = items is not None and isinstance(item, items.TraceItem)
+    if _is_machine(item) or not (is_replay or is_simulation_test(item)):
+        return nullcontext()
+    from wavetank.core.interrupts.ending import ending_on_interrupt  # other tests do not need it
+
+    return ending_on_interrupt()
 
 
 class _Listener:

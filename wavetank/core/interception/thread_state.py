@@ -95,6 +95,7 @@ class ThreadStates:
 
     def __init__(self, patches: Patches) -> None:
         self.present: ThreadState | None = None
+        self._open: set[ThreadState] = set()
         home = real_thread_id()
 
         def get_ident() -> int:
@@ -107,6 +108,22 @@ class ThreadStates:
 
         patches.redirect(_GET_IDENT, get_ident)
         patches.replace(threading, main_thread=main_thread)
+        patches.callback(self._close_all)
+
+    def add(self, state: ThreadState) -> None:
+        """Make a thread known to ``threading``."""
+        self._open.add(state)
+        vars(threading)["_active"][state.ident] = state.thread
+
+    def remove(self, state: ThreadState) -> None:
+        """Forget a thread that has ended."""
+        vars(threading)["_active"].pop(state.ident, None)
+        self._open.discard(state)
+
+    def _close_all(self) -> None:
+        """An interrupt may have kept a thread from being closed."""
+        for each in tuple(self._open):
+            each.close()
 
 
 class ThreadState:
@@ -128,11 +145,11 @@ class ThreadState:
             self.thread = thread
             _start_and_finish(thread)
         vars(self.thread)["_ident"] = self.ident
-        vars(threading)["_active"][self.ident] = self.thread
         self._locals = _LocalsByKey() if sys.version_info >= (3, 13) else _LocalsInDict()
         self.loop: Any = None
         self._task: Any = None
         self._hooks: Any = (None, None)
+        states.add(self)
 
     @contextmanager
     def running(self) -> Iterator[None]:
@@ -163,7 +180,7 @@ class ThreadState:
 
     def close(self) -> None:
         """Forget the thread, which has ended."""
-        del vars(threading)["_active"][self.ident]
+        self._states.remove(self)
         self._locals.clear()
 
 

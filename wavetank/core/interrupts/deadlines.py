@@ -21,6 +21,8 @@ from typing import Any, NamedTuple
 
 from attrs import define
 
+from wavetank.core.interrupts.lost_interrupts import accept_interrupt, raise_interrupt
+
 _MIN_ALARM_SECONDS = 0.001
 """Shortest alarm, in seconds. ``setitimer`` treats 0 as "never"."""
 
@@ -180,39 +182,9 @@ def timer(
         _alarm.remove(pending)
 
 
-class ExternalTimeout(BaseException):
-    """Carries the ``error`` of another library's alarm past the handlers for failed checks."""
-
-    def __init__(self, error: BaseException) -> None:
-        super().__init__()
-        self.error = error
-
-
-@contextmanager
-def ending_on_external_timeout() -> Iterator[None]:
-    """End the block with whatever another library's alarm raises.
-
-    pytest-timeout calls ``pytest.fail``, which would look like a failure of the interrupted code.
-    """
-    is_main = threading.current_thread() is threading.main_thread()
-    handler = signal.getsignal(signal.SIGALRM) if hasattr(signal, "SIGALRM") else None
-    if not is_main or _alarm.users or not callable(handler):
-        yield
-        return
-
-    def on_alarm(number: int, frame: FrameType | None) -> None:
-        try:
-            handler(number, frame)
-        except BaseException as error:
-            raise ExternalTimeout(error) from None
-
-    signal.signal(signal.SIGALRM, on_alarm)
-    try:
-        yield
-    except ExternalTimeout as timeout:
-        raise timeout.error.with_traceback(timeout.__traceback__) from None
-    finally:
-        signal.signal(signal.SIGALRM, handler)
+def has_timers() -> bool:
+    """Return whether the timers have taken the alarm over."""
+    return _alarm.users > 0
 
 
 class DeadlineExceeded(KeyboardInterrupt):
@@ -236,10 +208,14 @@ def deadline(seconds: float | None) -> Iterator[Deadline]:
 
     def interrupt() -> None:
         state.passed = True
-        raise DeadlineExceeded
+        raise_interrupt(DeadlineExceeded())
 
-    with timer(None if seconds is None else max(seconds, 0.01), interrupt):
-        yield state
+    try:
+        with timer(None if seconds is None else max(seconds, 0.01), interrupt):
+            yield state
+    finally:
+        if state.passed:
+            accept_interrupt()
 
 
 @contextmanager

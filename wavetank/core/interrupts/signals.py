@@ -7,13 +7,14 @@ sends SIGHUP. The findings up to that point are still reported and saved.
 from __future__ import annotations
 
 import signal
-import sys
 import threading
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager
 from math import inf
 from time import monotonic
 from types import FrameType
+
+from wavetank.core.interrupts.lost_interrupts import raise_interrupt
 
 STOP_SIGNALS = tuple(
     getattr(signal, name) for name in ("SIGTERM", "SIGHUP") if hasattr(signal, name)
@@ -74,34 +75,6 @@ def uninterrupted() -> Iterator[None]:
         raise KeyboardInterrupt
 
 
-@contextmanager
-def reraising_ignored(*kinds: type[BaseException]) -> Iterator[None]:
-    """Within the block, raise these exceptions again at the next call if Python ignores them.
-
-    It does so in finalizers and in callbacks of the garbage collector. A signal that arrives during
-    a collection is handled in such a callback, since Hypothesis installs one.
-    """
-    outer = sys.unraisablehook
-
-    def on_ignored(ignored: sys.UnraisableHookArgs) -> None:
-        error = ignored.exc_value
-        if not isinstance(error, kinds):
-            outer(ignored)
-            return
-
-        def raise_on_call(_frame: FrameType, event: str, _argument: object) -> None:
-            if event == "call":
-                raise error  # which also switches profiling off
-
-        sys.setprofile(raise_on_call)
-
-    sys.unraisablehook = on_ignored
-    try:
-        yield
-    finally:
-        sys.unraisablehook = outer
-
-
 class RaiseOnce:
     """A handler that raises ``KeyboardInterrupt``, but not for a signal soon after another.
 
@@ -112,9 +85,19 @@ class RaiseOnce:
         self._ignored_until = -inf
 
     def __call__(self, _number: int, _frame: object) -> None:
+        __tracebackhide__ = True
         if monotonic() >= self._ignored_until:
             self._ignored_until = monotonic() + REPEATED_SIGNAL_SECONDS
-            raise KeyboardInterrupt
+            raise_interrupt(KeyboardInterrupt())
+
+
+def raising_once() -> AbstractContextManager[None]:
+    """Within the block, give :class:`RaiseOnce` the signals that have Python's own handler."""
+    return _replacing_handlers(
+        (signal.SIGINT, *STOP_SIGNALS),
+        lambda before: before is signal.default_int_handler,
+        RaiseOnce(),
+    )
 
 
 def handling_interrupts(handler: Callable[[int, object], None]) -> AbstractContextManager[None]:

@@ -11,6 +11,7 @@ from contextvars import ContextVar
 from typing import TYPE_CHECKING, Protocol
 
 from wavetank.core.context_variables import setting
+from wavetank.core.interrupts.lost_interrupts import accept_interrupt
 
 if TYPE_CHECKING:
     from wavetank.core.traces.trace import Trace
@@ -53,5 +54,6 @@ def announce_failure(trace: Trace | None) -> None:
 
 def announce_interrupt() -> None:
     """Report to the listener, if there is one, that an interrupt was caught."""
+    accept_interrupt()
     if (listener := _LISTENER.get()) is not None:
         listener.on_interrupt()

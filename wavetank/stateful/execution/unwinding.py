@@ -10,8 +10,8 @@ from traceback import walk_stack, walk_tb
 from types import FrameType, TracebackType
 from typing import NoReturn
 
+from wavetank.core.interrupts.forced_exit import forcing_exit
 from wavetank.core.modules.imported_files import is_users_module
-from wavetank.stateful.runtime.forced_exit import forcing_exit
 from wavetank.stateful.user_code.call_sites import SourceLine
 from wavetank.stateful.user_code.user_source import parse_file
 

@@ -13,7 +13,8 @@ from attrs import define, field
 from hypothesis import settings
 
 from wavetank.core.errors import BadInput
-from wavetank.core.interrupts.deadlines import ExternalTimeout
+from wavetank.core.interrupts.ending import ExternalTimeout
+from wavetank.core.interrupts.lost_interrupts import accept_interrupt
 from wavetank.core.runs.run import Run
 from wavetank.core.traces.replay import ReplayResult
 from wavetank.core.traces.trace import Trace
@@ -101,6 +102,7 @@ def search_past_deviations(
         with showing_progress(f"{next(iter(failed)).name} fails; going on (Ctrl-C ends it): "):
             _search_on(search, failed, wanted)
     except (KeyboardInterrupt, ExternalTimeout) as interrupt:
+        accept_interrupt()
         search.is_interrupted = isinstance(interrupt, KeyboardInterrupt)
         search.outcome = "undecided: the search for a violated guarantee was interrupted"
     except BadInput as problem:

@@ -24,6 +24,8 @@ class _LateFinalizerFilter:
 
     def __call__(self, ignored: sys.UnraisableHookArgs) -> None:
         error = ignored.exc_value
+        if not isinstance(error, Exception | Unwind):  # such as Ctrl-C
+            error = None
         while error and not isinstance(error, Unwind | NotSimulated | ConnectionRefusedError):
             error = error.__context__
         if error is None:

@@ -130,7 +130,7 @@ class Scheduler:
         self.is_abandoned = False
         self.is_scheduling = False
         self.runs_clients = False
-        self._guard = ExitStack()
+        self._guard = runtime.enter_context(ExitStack())  # even an interrupt leaves no timer
         guard = BlockingGuard(self._position_in_own_code, rule_run.stop)
         self._guard.enter_context(guard.watching())
 
@@ -306,6 +306,7 @@ class Scheduler:
         """End all tasks, since the procedure has ended."""
         self._queue += self._dormant
         with self._guard:
+            self._guard.callback(self._abandon, lambda task: True)  # those left by an interrupt
             self._abandon(lambda task: True)
 
     def _abandon(self, is_chosen: Callable[[Task], bool]) -> None:
