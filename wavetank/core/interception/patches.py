@@ -11,9 +11,8 @@ import gc
 from collections import defaultdict
 from collections.abc import Callable
 from contextlib import ExitStack
-from functools import partial, wraps
 from types import BuiltinFunctionType, ModuleType
-from typing import Any
+from typing import Any, TypeAlias
 
 _ABSENT = object()
 
@@ -97,8 +96,33 @@ class BuiltInFunction:
         self._slot[0] = self._original
 
 
-_replacements: defaultdict[tuple[object, str], list[Callable[..., Any]]] = defaultdict(list)
-"""The present replacements of each function, by its owner and name. The newest is last."""
+_Replacements: TypeAlias = dict[str, Callable[..., Any]]
+
+_replacements: defaultdict[object, list[_Replacements]] = defaultdict(list)
+"""The present replacements of each owner's functions. The newest are last."""
+
+
+def _stand_in(real: Any, name: str, own: _Replacements, present: list[_Replacements]) -> Any:
+    def stand_in(*arguments: Any, **options: Any) -> Any:
+        __tracebackhide__ = True
+        replacement = own.get(name) or _newest(name, present)
+        if replacement is None:
+            return real(*arguments, **options)
+        return replacement(real, *arguments, **options)
+
+    stand_in.__name__ = name
+    vars(stand_in)["__wrapped__"] = real
+    is_unbound = isinstance(real, BuiltinFunctionType)  # also as the attribute of a class
+    return staticmethod(stand_in) if is_unbound else stand_in
+
+
+def _newest(name: str, present: list[_Replacements]) -> Callable[..., Any] | None:
+    return next(filter(None, (each.get(name) for each in present[::-1])), None)
+
+
+def _withdraw(own: _Replacements, present: list[_Replacements]) -> None:
+    own.clear()
+    present[:] = filter(None, present)
 
 
 class Patches(ExitStack):
@@ -109,9 +133,9 @@ class Patches(ExitStack):
 
         For a function that a program could keep, use :meth:`replace`.
         """
-        for name, value in values.items():
-            self.callback(partial(_assign, owner, name, vars(owner).get(name, _ABSENT)))
-            _assign(owner, name, value)
+        present = vars(owner)
+        self.callback(_assign_all, owner, {name: present.get(name, _ABSENT) for name in values})
+        _assign_all(owner, values)
 
     def replace(self, owner: Any, **replacements: Callable[..., Any]) -> None:
         """Replace functions of a module or methods of a class, if it has them.
@@ -122,26 +146,13 @@ class Patches(ExitStack):
         bound method. Once this patch is undone, that calls the replacement which is present at the
         time of the call, and the replaced function if there is none.
         """
-        for name, replacement in replacements.items():
-            if hasattr(owner, name):
-                self._replace(owner, name, replacement)
-
-    def _replace(self, owner: Any, name: str, replacement: Callable[..., Any]) -> None:
-        real = getattr(owner, name)
-        present = _replacements[owner, name]
-        own = [replacement]
-
-        @wraps(real, updated=())
-        def stand_in(*arguments: Any, **options: Any) -> Any:
-            __tracebackhide__ = True
-            for each in own or present[-1:]:
-                return each(real, *arguments, **options)
-            return real(*arguments, **options)
-
-        self.callback(lambda: present.remove(own.pop()))
-        present.append(replacement)
-        is_unbound = isinstance(real, BuiltinFunctionType)  # also as the attribute of a class
-        self.set(owner, **{name: staticmethod(stand_in) if is_unbound else stand_in})
+        own = {name: each for name, each in replacements.items() if hasattr(owner, name)}
+        present = _replacements[owner]
+        self.callback(_withdraw, own, present)
+        present.append(own)
+        self.set(
+            owner, **{name: _stand_in(getattr(owner, name), name, own, present) for name in own}
+        )
 
     def set_initializer(self, owner: type, initialize: Callable[..., None]) -> None:
         """Replace the ``__init__`` of a built-in type."""
@@ -158,17 +169,20 @@ class Patches(ExitStack):
         function.redirect(replacement)
 
 
-def _assign(owner: Any, name: str, value: Any) -> None:
+def _assign_all(owner: Any, values: dict[str, Any]) -> None:
     if isinstance(owner, type) and owner.__flags__ & _IMMUTABLE_TYPE:
         (attributes,) = gc.get_referents(vars(owner))
-        previous = attributes.get(name)  # the type's caches refer to it without keeping it alive
-        if value is _ABSENT:
-            del attributes[name]
-        else:
-            attributes[name] = value
+        previous = dict(attributes)  # the type's caches refer to these without keeping them alive
+        for name, value in values.items():
+            if value is _ABSENT:
+                attributes.pop(name, None)
+            else:
+                attributes[name] = value
         _type_modified(owner)
         del previous
-    elif value is _ABSENT:
-        delattr(owner, name)
-    else:
-        setattr(owner, name, value)
+        return
+    for name, value in values.items():
+        if value is not _ABSENT:
+            setattr(owner, name, value)
+        elif name in vars(owner):
+            delattr(owner, name)
