@@ -38,6 +38,12 @@ def _is_machine(item: pytest.Item) -> bool:
     return hasattr(getattr(item, "cls", None), "wavetank_machine")
 
 
+def _runs_machine(item: pytest.Item) -> bool:
+    code = getattr(getattr(item, "function", None), "__code__", None)
+    is_possible = code is not None and "wavetank.stateful.base" in sys.modules
+    return is_possible and "run_state_machine_as_test" in getattr(code, "co_names", ())
+
+
 def is_simulation_test(item: pytest.Item) -> bool:
     """Return whether a test is the ``TestCase`` of a machine, or uses ``tank_simulation``."""
     return _is_machine(item) or "tank_simulation" in getattr(item, "fixturenames", ())
@@ -58,7 +64,7 @@ def ending_when_interrupted(item: pytest.Item) -> AbstractContextManager[None]:
     """Let no code of a plain test or a replay swallow an interrupt. A machine's runner does so."""
     items = sys.modules.get("wavetank.plugin.items")
     is_replay = items is not None and isinstance(item, items.TraceItem)
-    if _is_machine(item) or not (is_replay or is_simulation_test(item)):
+    if _is_machine(item) or not (is_replay or is_simulation_test(item) or _runs_machine(item)):
         return nullcontext()
     from wavetank.core.interrupts.ending import ending_on_interrupt  # other tests do not need it
 
