@@ -46,7 +46,7 @@ def interrupt(request):
 
 def process_state():
     hooks = sys.gettrace(), sys.getprofile(), signal.getsignal(signal.SIGINT)
-    return hooks, select.select, deadlines.has_timers(), threading.enumerate()
+    return hooks, select.select, deadlines._alarm.users, threading.enumerate()
 
 
 def in_bare_except(self, interrupt):

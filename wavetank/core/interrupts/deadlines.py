@@ -23,6 +23,11 @@ from attrs import define
 
 from wavetank.core.interrupts.lost_interrupts import accept_interrupt, raise_interrupt
 
+ALARM_SIGNALS = (signal.SIGALRM,) if hasattr(signal, "SIGALRM") else ()
+
+ALARM_FUNCTIONS = {"alarm": 0, "setitimer": (0.0, 0.0)}
+"""The functions of ``signal`` that set the alarm, and what each returns if none was set."""
+
 _MIN_ALARM_SECONDS = 0.001
 """Shortest alarm, in seconds. ``setitimer`` treats 0 as "never"."""
 
@@ -182,9 +187,50 @@ def timer(
         _alarm.remove(pending)
 
 
-def has_timers() -> bool:
-    """Return whether the timers have taken the alarm over."""
-    return _alarm.users > 0
+class ExternalTimeout(BaseException):
+    """Carries the ``error`` of another library's alarm past the handlers for failed checks."""
+
+    def __init__(self, error: BaseException) -> None:
+        super().__init__()
+        self.error = error
+
+
+class _ExternalAlarm:
+    """Wraps the handler of another library's alarm.
+
+    pytest-timeout calls ``pytest.fail``, which would look like a failure of the interrupted code.
+    """
+
+    def __init__(self, handler: Callable[[int, FrameType | None], object]) -> None:
+        self._handler = handler
+
+    def __call__(self, number: int, frame: FrameType | None) -> None:
+        __tracebackhide__ = True
+        try:
+            self._handler(number, frame)
+        except BaseException as error:
+            raise_interrupt(ExternalTimeout(error))
+
+
+@contextmanager
+def ending_on_external_timeout() -> Iterator[None]:
+    """End a block of the main thread with what another library's alarm raises.
+
+    If such blocks are nested, the outermost one does so.
+    """
+    __tracebackhide__ = True
+    handler = signal.getsignal(signal.SIGALRM) if ALARM_SIGNALS else None
+    if _alarm.users or not callable(handler) or isinstance(handler, _ExternalAlarm):
+        yield
+        return
+    try:
+        signal.signal(signal.SIGALRM, _ExternalAlarm(handler))
+        yield
+    except ExternalTimeout as timeout:
+        accept_interrupt()
+        raise timeout.error.with_traceback(timeout.__traceback__) from None
+    finally:
+        signal.signal(signal.SIGALRM, handler)
 
 
 class DeadlineExceeded(KeyboardInterrupt):

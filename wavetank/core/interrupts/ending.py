@@ -2,45 +2,13 @@
 
 from __future__ import annotations
 
-import signal
 import threading
-from collections.abc import Callable, Iterator
-from contextlib import ExitStack, contextmanager
-from types import FrameType
+from collections.abc import Iterator
+from contextlib import contextmanager, nullcontext
 
-from wavetank.core.interrupts.deadlines import has_timers
-from wavetank.core.interrupts.lost_interrupts import (
-    accept_interrupt,
-    is_keeping_interrupts,
-    keeping_interrupts,
-    raise_interrupt,
-)
+from wavetank.core.interrupts.deadlines import ending_on_external_timeout
+from wavetank.core.interrupts.lost_interrupts import is_keeping_interrupts, keeping_interrupts
 from wavetank.core.interrupts.signals import raising_once
-
-
-class ExternalTimeout(BaseException):
-    """Carries the ``error`` of another library's alarm past the handlers for failed checks."""
-
-    def __init__(self, error: BaseException) -> None:
-        super().__init__()
-        self.error = error
-
-
-class _ExternalAlarm:
-    """Wraps the handler of another library's alarm.
-
-    pytest-timeout calls ``pytest.fail``, which would look like a failure of the interrupted code.
-    """
-
-    def __init__(self, handler: Callable[[int, FrameType | None], object]) -> None:
-        self._handler = handler
-
-    def __call__(self, number: int, frame: FrameType | None) -> None:
-        __tracebackhide__ = True
-        try:
-            self._handler(number, frame)
-        except BaseException as error:
-            raise_interrupt(ExternalTimeout(error))
 
 
 @contextmanager
@@ -53,24 +21,6 @@ def ending_on_interrupt() -> Iterator[None]:
     if threading.current_thread() is not threading.main_thread():
         yield
         return
-    with ExitStack() as stack:
-        if not is_keeping_interrupts():
-            stack.enter_context(raising_once())
-        handler = signal.getsignal(signal.SIGALRM) if hasattr(signal, "SIGALRM") else None
-        if callable(handler) and not isinstance(handler, _ExternalAlarm) and not has_timers():
-            stack.enter_context(_carrying_timeout(handler))
-        stack.enter_context(keeping_interrupts())
+    handlers = nullcontext() if is_keeping_interrupts() else raising_once()
+    with handlers, ending_on_external_timeout(), keeping_interrupts():
         yield
-
-
-@contextmanager
-def _carrying_timeout(handler: Callable[[int, FrameType | None], object]) -> Iterator[None]:
-    __tracebackhide__ = True
-    try:
-        signal.signal(signal.SIGALRM, _ExternalAlarm(handler))
-        yield
-    except ExternalTimeout as timeout:
-        accept_interrupt()
-        raise timeout.error.with_traceback(timeout.__traceback__) from None
-    finally:
-        signal.signal(signal.SIGALRM, handler)

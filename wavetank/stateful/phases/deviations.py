@@ -13,7 +13,7 @@ from attrs import define, field
 from hypothesis import settings
 
 from wavetank.core.errors import BadInput
-from wavetank.core.interrupts.ending import ExternalTimeout
+from wavetank.core.interrupts.deadlines import ExternalTimeout
 from wavetank.core.interrupts.lost_interrupts import accept_interrupt
 from wavetank.core.runs.run import Run
 from wavetank.core.traces.replay import ReplayResult

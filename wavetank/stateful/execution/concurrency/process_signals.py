@@ -8,12 +8,13 @@ import sys
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
+from wavetank.core.interrupts.deadlines import ALARM_FUNCTIONS, ALARM_SIGNALS
 from wavetank.core.interrupts.signals import STOP_SIGNALS
 
 if TYPE_CHECKING:
     from wavetank.stateful.execution.concurrency.runtime import Runtime
 
-_INTERRUPTS = (signal.SIGINT, getattr(signal, "SIGALRM", None), *STOP_SIGNALS)
+_INTERRUPTS = (signal.SIGINT, *ALARM_SIGNALS, *STOP_SIGNALS)
 """The signals that must end the test, whichever handler the procedure has."""
 
 
@@ -57,9 +58,5 @@ def patch_signals(runtime: Runtime) -> None:
 
     patches.replace(built_in, signal=set_handler)
     patches.replace(os, kill=send)
-    patches.replace(
-        signal,
-        raise_signal=send,
-        alarm=partial(set_alarm, 0),
-        setitimer=partial(set_alarm, (0.0, 0.0)),
-    )
+    alarms = {name: partial(set_alarm, result) for name, result in ALARM_FUNCTIONS.items()}
+    patches.replace(signal, raise_signal=send, **alarms)
