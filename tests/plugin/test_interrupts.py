@@ -7,7 +7,7 @@ import sys
 import pytest
 
 from tests.stateful.traffic_apps import app, write
-from tests.support.apart import run_in_fork
+from tests.support.apart import run_in_fork, run_pytest_in_fork
 from tests.support.clock import HANG_SECONDS
 from tests.support.paths import ROOT
 from wavetank.core.traces.trace_file import read_trace
@@ -123,3 +123,53 @@ def test_xdist_reports_no_failure_for_an_undecided_test(run):
     done = run(MACHINE, "os.kill(os.getppid(), signal.SIGTERM)", "-n1", when="True")
     assert done.returncode == 2 and "1 skipped" in done.stdout and "failed" not in done.stdout
     assert "Shop was interrupted, so it is undecided" in done.stderr
+
+
+SWALLOWING_PLAIN_TEST = """
+import contextlib, pytest
+
+@pytest.mark.timeout(600, method="signal", func_only={func_only})
+def test_careless(tank_simulation):
+    cluster = tank_simulation()
+    with contextlib.suppress(BaseException):
+        signal.raise_signal(signal.{name})
+    cluster.run_for(1)
+    open("went on", "w").close()
+"""
+
+
+@pytest.mark.parametrize(
+    ("name", "func_only", "code"),
+    [("SIGTERM", False, 2), ("SIGALRM", False, 1), ("SIGALRM", True, 1)],
+)
+def test_a_plain_test_cannot_swallow_an_interrupt(tmp_path, name, func_only, code):
+    source = SWALLOWING_PLAIN_TEST.format(name=name, func_only=func_only)
+    (tmp_path / "test_careless.py").write_text(f"import signal\n{source}")
+    assert run_pytest_in_fork(tmp_path, "test_careless.py").ret == code
+    assert not (tmp_path / "went on").exists()
+
+
+WITHOUT_RUNNER = """
+import pytest, signal
+from hypothesis.stateful import rule, run_state_machine_as_test
+from wavetank.stateful import RaftMachine
+
+class Slow(RaftMachine):
+    built_in_rules = False
+
+    @rule()
+    def slow(self):
+        with open("calls", "a") as calls:
+            calls.write("x")
+        signal.raise_signal(signal.SIGALRM)
+
+@pytest.mark.timeout(600, method="signal")
+def test_slow():
+    run_state_machine_as_test(Slow)
+"""
+
+
+def test_a_timeout_ends_a_search_that_hypothesis_has_started(tmp_path):
+    (tmp_path / "test_slow.py").write_text(WITHOUT_RUNNER)
+    run_pytest_in_fork(tmp_path, "test_slow.py").assert_outcomes(failed=1)
+    assert (tmp_path / "calls").read_text() == "x"
