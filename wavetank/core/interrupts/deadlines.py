@@ -21,6 +21,13 @@ from typing import Any, NamedTuple
 
 from attrs import define
 
+from wavetank.core.interrupts.lost_interrupts import accept_interrupt, raise_interrupt
+
+ALARM_SIGNALS = (signal.SIGALRM,) if hasattr(signal, "SIGALRM") else ()
+
+ALARM_FUNCTIONS = {"alarm": 0, "setitimer": (0.0, 0.0)}
+"""The functions of ``signal`` that set the alarm, and what each returns if none was set."""
+
 _MIN_ALARM_SECONDS = 0.001
 """Shortest alarm, in seconds. ``setitimer`` treats 0 as "never"."""
 
@@ -188,28 +195,39 @@ class ExternalTimeout(BaseException):
         self.error = error
 
 
-@contextmanager
-def ending_on_external_timeout() -> Iterator[None]:
-    """End the block with whatever another library's alarm raises.
+class _ExternalAlarm:
+    """Wraps the handler of another library's alarm.
 
     pytest-timeout calls ``pytest.fail``, which would look like a failure of the interrupted code.
     """
-    is_main = threading.current_thread() is threading.main_thread()
-    handler = signal.getsignal(signal.SIGALRM) if hasattr(signal, "SIGALRM") else None
-    if not is_main or _alarm.users or not callable(handler):
+
+    def __init__(self, handler: Callable[[int, FrameType | None], object]) -> None:
+        self._handler = handler
+
+    def __call__(self, number: int, frame: FrameType | None) -> None:
+        __tracebackhide__ = True
+        try:
+            self._handler(number, frame)
+        except BaseException as error:
+            raise_interrupt(ExternalTimeout(error))
+
+
+@contextmanager
+def ending_on_external_timeout() -> Iterator[None]:
+    """End a block of the main thread with what another library's alarm raises.
+
+    If such blocks are nested, the outermost one does so.
+    """
+    __tracebackhide__ = True
+    handler = signal.getsignal(signal.SIGALRM) if ALARM_SIGNALS else None
+    if _alarm.users or not callable(handler) or isinstance(handler, _ExternalAlarm):
         yield
         return
-
-    def on_alarm(number: int, frame: FrameType | None) -> None:
-        try:
-            handler(number, frame)
-        except BaseException as error:
-            raise ExternalTimeout(error) from None
-
-    signal.signal(signal.SIGALRM, on_alarm)
     try:
+        signal.signal(signal.SIGALRM, _ExternalAlarm(handler))
         yield
     except ExternalTimeout as timeout:
+        accept_interrupt()
         raise timeout.error.with_traceback(timeout.__traceback__) from None
     finally:
         signal.signal(signal.SIGALRM, handler)
@@ -236,10 +254,14 @@ def deadline(seconds: float | None) -> Iterator[Deadline]:
 
     def interrupt() -> None:
         state.passed = True
-        raise DeadlineExceeded
+        raise_interrupt(DeadlineExceeded())
 
-    with timer(None if seconds is None else max(seconds, 0.01), interrupt):
-        yield state
+    try:
+        with timer(None if seconds is None else max(seconds, 0.01), interrupt):
+            yield state
+    finally:
+        if state.passed:
+            accept_interrupt()
 
 
 @contextmanager
