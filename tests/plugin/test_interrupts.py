@@ -147,6 +147,7 @@ def test_a_plain_test_cannot_swallow_an_interrupt(tmp_path, name, func_only, cod
     (tmp_path / "test_careless.py").write_text(f"import signal\n{source}")
     assert run_pytest_in_fork(tmp_path, "test_careless.py").ret == code
     assert not (tmp_path / "went on").exists()
+    assert not (tmp_path / "traces").exists()
 
 
 WITHOUT_RUNNER = """

@@ -76,7 +76,9 @@ def session(tmp_path):
 
 
 PLACES = """
+import os
 import at_import
+import runbooks
 from hypothesis.stateful import run_state_machine_as_test
 from kubernetes import client
 
@@ -117,13 +119,17 @@ def test_body(tank_simulation):
     tank_simulation()
     shipped.delete("leak")
 
-def test_late_fixtures(request):
+def test_late_fixtures(monkeypatch, request):
     request.getfixturevalue("tank_simulation")
+    monkeypatch.setenv("KUBECONFIG", os.environ["KUBECONFIG"])
     request.getfixturevalue("late")
     shipped.delete("leak")
 
 def test_own_runner(prepares):
     run_state_machine_as_test(Runs)
+
+def test_machine_of_a_module(prepares):
+    run_state_machine_as_test(runbooks.Other)
 
 def test_client_of_the_import(tank_simulation):
     delete = at_import.api.delete_namespaced_config_map
@@ -142,6 +148,7 @@ def test_served_and_client_of_the_import(tank_cluster):
     at_import.api.delete_namespaced_config_map("leak", "default")
 
 def test_ordinary_last():
+    assert "KUBECONFIG" not in os.environ
     client.CoreV1Api().delete_namespaced_config_map("default-configuration", "default")
     at_import.api.delete_namespaced_config_map("client-of-the-import", "default")
 
@@ -151,13 +158,14 @@ def test_last(tank_simulation, wide):
 
 
 def test_only_wavetanks_tests_and_their_own_fixtures_lose_the_cluster(cluster, session, tmp_path):
+    (tmp_path / "runbooks.py").write_text(f"{START}\nOther = Runs")
     results = session(START + PLACES)
     assert cluster.requests == [
         *("import", "ordinary", "wide-setup", "late"),
         *("default-configuration", "client-of-the-import", "wide-teardown"),
     ]
     assert re.search(r"called from test_it.py:\d+$", results["test_body"], re.MULTILINE)
-    for name in ("setup", "teardown", "body", "late_fixtures", "own_runner"):
+    for name in ("setup", "teardown", "body", "late_fixtures", "own_runner", "machine_of_a_module"):
         assert re.match(r"shipped.py:6: .* only from a @procedure", results.pop(f"test_{name}"))
     assert "set tank_default_cluster = true" in results.pop("test_client_of_the_import")
     assert "pass tank_cluster.kubeconfig" in results.pop("test_served_and_client_of_the_import")
@@ -166,6 +174,7 @@ def test_only_wavetanks_tests_and_their_own_fixtures_lose_the_cluster(cluster, s
 
 
 FIRST_REQUESTS = """
+import unittest
 import lightkube
 from lightkube.resources.core_v1 import ConfigMap
 
@@ -205,6 +214,15 @@ def prepared(scaled):
 def test_in_a_fixture(prepared):
     assert prepared.state.get("ConfigMap", "a")
 
+class TestOfUnittest(unittest.TestCase):
+    @pytest.fixture(autouse=True)
+    def start(self, scaled):
+        self.cluster = scaled
+
+    def test_method(self):
+        self.cluster.run(create)
+        assert self.cluster.state.get("ConfigMap", "a")
+
 def test_without_a_request(scaled):
     scaled.run(lambda: scaled.run_for(5))
     assert scaled.state.clock < 1000
@@ -218,7 +236,7 @@ def test_a_failure_is_a_counterexample(scaled):
 def test_the_first_request_of_a_plain_tests_procedure_is_enough(cluster, session, tmp_path):
     results = session(START + FIRST_REQUESTS)
     assert "api.create(configmaps/a" in results.pop("test_a_failure_is_a_counterexample")
-    assert len(results) == 4 and not any(results.values())
+    assert len(results) == 5 and not any(results.values())
     assert len(list(tmp_path.glob("traces/served-*.json"))) == 1
     assert not cluster.requests
 
@@ -261,6 +279,10 @@ def test_one_setting_makes_the_simulation_the_default_at_import(
     (trace,) = tmp_path.glob("traces/*.json")
     command = [sys.executable, "-m", "wavetank", "replay", trace, "--with", "test_it.py"]
     assert subprocess.run(command, cwd=tmp_path, capture_output=True).returncode == 1
+    with (tmp_path / "test_it.py").open("a") as source:
+        source.write("Creates.teardown = lambda self: test_own_path(None)")
+    replayed = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True)
+    assert "your real cluster from KUBECONFIG" in replayed.stderr
     assert not cluster.requests
 
 
@@ -281,5 +303,6 @@ def test_plain(tank_simulation):
 
 def test_the_cluster_of_serve_is_not_the_users(cluster, session):
     serve = (sys.executable, "-m", "wavetank", "serve", "--tls", "--")
-    assert session(START + UNDER_SERVE, before=serve) == {"test_ordinary": "", "test_plain": ""}
+    results = session(START + UNDER_SERVE, "--tank-default-cluster", before=serve)
+    assert results == {"test_ordinary": "", "test_plain": ""}
     assert not cluster.requests

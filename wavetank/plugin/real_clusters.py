@@ -12,6 +12,7 @@ from collections.abc import Generator, Iterator
 from contextlib import ExitStack, contextmanager
 from inspect import isfunction, unwrap
 from pathlib import Path
+from types import ModuleType
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -28,13 +29,14 @@ class RealClusterGuard:
     """A plugin. It is created before any ``conftest.py`` can change the environment."""
 
     def __init__(self, config: pytest.Config, *, is_simulation_default: bool) -> None:
-        self._first_environment = dict(os.environ)
+        self._first_environment = {**os.environ, "PWD": str(config.invocation_params.dir)}
         self._default = ExitStack()
         self._installed = ExitStack()
         self._guard: Guard | None = None
+        self._ends_with: pytest.Item | None = None
         self._is_installed = False
         config.add_cleanup(self._default.close)
-        config.add_cleanup(self._uninstall)
+        config.add_cleanup(self._end)
         if is_simulation_default:
             from wavetank.stateful.guard.scope import simulated_default
 
@@ -52,16 +54,13 @@ class RealClusterGuard:
     ) -> Generator[None, object, object]:
         """Begin at a test's first own fixture. Pause for a wider one that it requests later."""
         if request.scope == "function":
+            self._end_after_fixtures(request.node)
             if fixturedef.argname in _FIXTURES or _uses_wavetank(request.node):
-                self._begin(request.node)
-            return (yield)
-        if not self._is_installed:
-            return (yield)
-        self._uninstall()
-        try:
-            return (yield)
-        finally:
-            self._install()
+                self._begin()
+        elif self._guard is not None and self._is_installed:
+            with self._guard.pausing():
+                return (yield)
+        return (yield)
 
     @pytest.hookimpl(wrapper=True)
     def pytest_runtest_setup(self, item: pytest.Item) -> Generator[None, None, None]:
@@ -75,7 +74,8 @@ class RealClusterGuard:
     def pytest_runtest_call(self, item: pytest.Item) -> Generator[None, None, None]:
         """Report the test's refused request. The guard begins here if the test has no fixture."""
         if _uses_wavetank(item):
-            self._begin(item)
+            self._end_after_fixtures(item)
+            self._begin()
         with self._reporting():
             yield
 
@@ -85,21 +85,26 @@ class RealClusterGuard:
         with self._reporting():
             yield
 
-    def _begin(self, item: pytest.Item) -> None:
-        if not self._is_installed:
-            item.addfinalizer(self._uninstall)  # it runs after those of the fixtures
-            self._install()
+    def _end_after_fixtures(self, item: pytest.Item) -> None:
+        """The finalizer that a test gets first runs last."""
+        if self._ends_with is not item:
+            self._ends_with = item
+            item.addfinalizer(self._end)
 
-    def _install(self) -> None:
-        from wavetank.stateful.guard.scope import installed_guard
+    def _begin(self) -> None:
+        if self._is_installed:
+            return
+        from wavetank.stateful.guard.scope import installed_guard, remembering
 
-        earlier = self._guard
-        self._guard = self._installed.enter_context(installed_guard(self._first_environment))
+        refusal = self._guard and self._guard.take_refusal()  # of a test that starts again
+        self._installed.enter_context(remembering(self._first_environment))
+        self._guard = self._installed.enter_context(installed_guard())
         self._is_installed = True
-        if earlier is not None and (refusal := earlier.take_refusal()) is not None:
+        if refusal is not None:
             self._guard.note_refusal(refusal)
 
-    def _uninstall(self) -> None:
+    def _end(self) -> None:
+        self._ends_with = None
         self._is_installed = False
         self._installed.close()
 
@@ -136,9 +141,15 @@ def _names_machine(item: Any) -> bool:
         return False
     from wavetank.invariants.visibility import with_nested_code
 
-    names = (name for code in with_nested_code(function.__code__) for name in code.co_names)
+    names = {name for code in with_nested_code(function.__code__) for name in code.co_names}
+    named = [function.__globals__.get(each, sys.modules.get(each)) for each in names]
+    modules = [vars(each) for each in named if type(each) is ModuleType]
     parameters = item.callspec.params.values() if hasattr(item, "callspec") else ()
-    values: tuple[Any, ...] = (*map(function.__globals__.get, names), *parameters)
+    values: list[Any] = [
+        *named,
+        *(each.get(name) for each in modules for name in names),
+        *parameters,
+    ]
     return any(issubclass(type(each), type) and base in each.__mro__ for each in values)
 
 

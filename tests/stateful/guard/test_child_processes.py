@@ -4,7 +4,7 @@ import multiprocessing
 import os
 import subprocess
 import sys
-from concurrent.futures import ProcessPoolExecutor
+from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
 from urllib.request import urlopen
 
 import pytest
@@ -51,13 +51,17 @@ def test_an_environment_of_its_own_gets_the_default_too(cluster, delete, monkeyp
         '{kubectl} --kubeconfig="$HOME/.kube/config"',
         "KUBECONFIG={file} {kubectl}",
         "{kubectl} --server {url}",
+        "{kubectl} --server={address}",
+        '{kubectl} --kubeconfig "$HOME"/.kube/config',
+        "sh -c 'true && {kubectl} --kubeconfig {file};'",
     ],
 )
 @pytest.mark.parametrize(
     "run", [lambda text: os.system(text), lambda text: subprocess.run(text, shell=True)]
 )
 def test_a_command_that_names_the_cluster_is_not_started(cluster, delete, command, run):
-    text = command.format(kubectl=" ".join(delete), file=cluster.kubeconfig, url=cluster.url)
+    names = {"file": cluster.kubeconfig, "url": cluster.url, "address": cluster.address}
+    text = command.format(kubectl=" ".join(delete), **names)
     with pytest.raises(NotSimulated, match=r"starts a process for .* real cluster"), guarding():
         run(text)
 
@@ -119,3 +123,31 @@ def test_a_fork_server_passes_on_no_environment_of_another_test(cluster):
         with guarding():
             assert kubeconfig_of_worker() == os.environ["KUBECONFIG"]
         assert kubeconfig_of_worker() is None
+
+
+def test_a_relative_path_with_a_space_is_found(cluster, delete, tmp_path):
+    write_users_kubeconfig(tmp_path / "project/my config", cluster.url)
+    with pytest.raises(NotSimulated, match="starts a process for"), guarding():
+        subprocess.run([*delete, "--kubeconfig", "my config"], cwd=tmp_path / "project")
+
+
+@pytest.mark.parametrize("run", [subprocess.run, lambda words: os.system(" ".join(words))])
+def test_a_child_gets_the_default_after_the_test_has_removed_it(cluster, delete, run):
+    with (
+        pytest.raises(NotSimulated, match=CHILD),
+        guarding(),
+        pytest.MonkeyPatch.context() as patch,
+    ):
+        patch.delenv("KUBECONFIG")
+        run(delete)
+
+
+def test_a_start_by_a_pools_worker_is_checked(cluster, delete):
+    environment = dict(os.environ)
+    with pytest.raises(NotSimulated, match=CHILD), guarding(), ThreadPoolExecutor() as pool:
+        pool.submit(subprocess.run, delete, env=environment).result()
+
+
+def test_another_context_is_a_mistake(cluster, delete):
+    with pytest.raises(NotSimulated, match="a command names the context prod"), guarding():
+        subprocess.run([*delete, "--context=prod"])

@@ -2,6 +2,8 @@
 
 import asyncio
 import os
+import queue
+import threading
 from functools import partial
 from pathlib import Path
 
@@ -77,13 +79,82 @@ def test_the_error_for_a_literal_path_names_the_tests_kubeconfig(cluster, create
         summary_of(lambda self: create("a", "~/.kube/config"), machines.Kube)
 
 
+def test_the_first_request_of_a_task_group_is_enough(cluster):
+    async def create(name):
+        client = lightkube.AsyncClient(namespace="default")
+        async with asyncio.TaskGroup() as group:
+            group.create_task(client.create(ConfigMap.from_dict({"metadata": {"name": name}})))
+
+    def go(self):
+        self.concurrently(partial(create, "a"), pause=0)
+        assert self.state.get("ConfigMap", "a")
+
+    assert "held" in summary_of(go, machines.Kube)
+
+
+class Portal:
+    """Sends all requests from one thread of its own, as kr8s does."""
+
+    present = None
+
+    def __init__(self):
+        self.jobs = queue.Queue()
+        self.thread = threading.Thread(target=self.work, daemon=True)
+
+    def work(self):
+        while True:
+            self.jobs.get()()
+            self.jobs.task_done()
+
+    @classmethod
+    def call(cls, job):
+        if cls.present is None:
+            cls.present = cls()
+            cls.present.thread.start()
+        cls.present.jobs.put(job)
+        cls.present.jobs.join()
+
+
+def test_the_first_request_of_a_librarys_thread_is_enough(cluster):
+    def go(self):
+        Portal.call(partial(official, "a"))
+        assert self.state.get("ConfigMap", "a")
+
+    assert "held" in summary_of(go, machines.Kube)
+
+
+@pytest.mark.parametrize(
+    "load",
+    [
+        partial(kubernetes.config.load_kube_config, context="prod"),
+        kubernetes.config.load_incluster_config,
+        lambda: lightkube.KubeConfig.from_env().get(context_name="prod"),
+    ],
+    ids=["context", "in-cluster", "lightkube"],
+)
+def test_another_configuration_is_a_mistake_and_no_counterexample(cluster, load):
+    with pytest.raises(NotSimulated, match='one kubeconfig, with the context "wavetank"'):
+        summary_of(lambda self: load(), machines.Kube)
+
+
+def test_only_wavetanks_tests_find_the_default_that_one_of_them_has_loaded(monkeypatch):
+    configuration = kubernetes.client.Configuration
+    monkeypatch.setattr(configuration, "_default", None)
+    with guarding():
+        kubernetes.config.load_kube_config()
+        host = configuration.get_default_copy().host
+    assert configuration._default is None
+    with guarding():
+        assert configuration.get_default_copy().host == host
+
+
 def test_a_request_outside_a_procedure_is_told_where_to_go(cluster):
     with pytest.raises(NotSimulated, match="only from a @procedure; move this"), guarding():
         official("a")
 
 
 def test_an_instance_without_a_test_cannot_start_again(cluster):
-    with pytest.raises(NotSimulated, match="this instance has no server"):
+    with pytest.raises(NotSimulated, match=r"read self.kubeconfig in a method"):
         once(lambda self: official("a"), machines.Kube)
 
 

@@ -1,13 +1,16 @@
 """No code of a machine reaches a real cluster, and no rule an address that it has not allowed."""
 
+import _socket
 import os
 import socket
 import ssl
+import subprocess
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, suppress
 from functools import partial
 from http.client import HTTPConnection, HTTPSConnection
+from unittest.mock import patch
 from urllib.request import ProxyHandler, build_opener, urlopen
 
 import pytest
@@ -227,8 +230,8 @@ def test_a_name_is_refused_before_its_query_and_by_its_address(server, tmp_path,
         return real(host.replace("api.test", "127.0.0.1"), port, *others, **options)
 
     asked = []
-    real = socket.getaddrinfo
-    monkeypatch.setattr(socket, "getaddrinfo", resolve)
+    real = _socket.getaddrinfo
+    monkeypatch.setattr(_socket, "getaddrinfo", resolve)
     url = f"http://api.test:{server.server_port}"
     write_users_kubeconfig(tmp_path / ".kube/config", url)
     with pytest.raises(NotSimulated, match=r"api.test:\d+, your real cluster"), guarding():
@@ -276,13 +279,38 @@ def test_a_proxy_still_leads_to_other_servers(cluster, server, tls, monkeypatch)
 
 def test_the_guard_leaves_nothing_behind(cluster):
     def patched():
-        owners = (socket, socket.socket, ssl.SSLSocket, threading.Thread, os)
+        owners = (_socket, socket.socket, ssl.SSLSocket, threading.Thread, os)
         return [dict(vars(each)) for each in owners], dict(os.environ)
 
     before = patched()
     with guarding():
-        kept = socket.getaddrinfo
+        kept = _socket.getaddrinfo
         assert patched() != before
     assert patched() == before
     assert kept("localhost", cluster.server_port) and get(cluster.url) == 200
     cluster.requests.clear()
+
+
+def test_mocks_stay_what_they_are():
+    with patch("subprocess.Popen") as popen, patch("os.system"), guarding():
+        os.system("true")
+        os.system.assert_called_once_with("true")
+        assert subprocess.Popen is popen
+
+
+def test_a_patch_that_ends_during_the_test_stays_undone():
+    real = os.system
+    with pytest.MonkeyPatch.context() as earlier:
+        earlier.setattr(os, "system", lambda command: 0)
+        with guarding():
+            earlier.undo()
+        assert os.system is real
+
+
+def test_a_relative_kubeconfig_is_found_after_a_change_of_folder(server, tmp_path, monkeypatch):
+    write_users_kubeconfig(tmp_path / "project/prod.yaml", server.url)
+    monkeypatch.chdir(tmp_path / "project")
+    monkeypatch.setenv("KUBECONFIG", "prod.yaml")
+    with pytest.raises(NotSimulated, match=REAL + "KUBECONFIG"), guarding():
+        monkeypatch.chdir(tmp_path)
+        get(server.url)

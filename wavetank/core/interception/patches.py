@@ -108,10 +108,9 @@ _replacements: defaultdict[object, list[_Replacements]] = defaultdict(list)
 def _stand_in(real: Any, name: str, own: _Replacements, present: list[_Replacements]) -> Any:
     def stand_in(*arguments: Any, **options: Any) -> Any:
         __tracebackhide__ = True
-        replacement = own.get(name) or _newest(name, present)
-        if replacement is None:
-            return real(*arguments, **options)
-        return replacement(real, *arguments, **options)
+        if name in own:
+            return own[name](real, *arguments, **options)
+        return _with_replacements(real, name, present)(*arguments, **options)
 
     stand_in.__name__ = name
     vars(stand_in)["__wrapped__"] = real
@@ -119,13 +118,26 @@ def _stand_in(real: Any, name: str, own: _Replacements, present: list[_Replaceme
     return staticmethod(stand_in) if is_unbound else stand_in
 
 
-def _newest(name: str, present: list[_Replacements]) -> Callable[..., Any] | None:
-    return next(filter(None, (each.get(name) for each in present[::-1])), None)
+def _with_replacements(function: Any, name: str, present: list[_Replacements]) -> Any:
+    for each in tuple(present):
+        if replacement := each.get(name):
+            function = partial(replacement, function)
+    return function
 
 
 def _withdraw(own: _Replacements, present: list[_Replacements]) -> None:
     own.clear()
     present[:] = filter(None, present)
+
+
+def _restore(owner: Any, stand_ins: dict[str, Any], earlier: dict[str, Any]) -> None:
+    """Someone who has changed a function since, as a plugin of pytest may, is in charge of it."""
+    present = vars(owner)
+    _assign_all(owner, {e: earlier[e] for e in stand_ins if present.get(e) is stand_ins[e]})
+
+
+def _is_mock(value: object) -> bool:
+    return hasattr(value, "assert_called")
 
 
 class Patches(ExitStack):
@@ -146,16 +158,19 @@ class Patches(ExitStack):
         A replacement gets the function that it has replaced, and then the caller's arguments.
 
         A program can keep what it finds under the name, as with ``from select import select`` or a
-        bound method. Once this patch is undone, that calls the replacement which is present at the
-        time of the call, and the replaced function if there is none.
+        bound method. Once this patch is undone, that calls the replacements which are present at
+        the time of the call, and the replaced function if there is none. A mock is left as it is.
         """
-        own = {name: each for name, each in replacements.items() if hasattr(owner, name)}
+        found = {} if _is_mock(owner) else {e: getattr(owner, e, None) for e in replacements}
+        real = {name: each for name, each in found.items() if each and not _is_mock(each)}
+        own = {name: replacements[name] for name in real}
         present = _replacements[owner]
+        stand_ins = {name: _stand_in(each, name, own, present) for name, each in real.items()}
+        earlier = {name: vars(owner).get(name, _ABSENT) for name in own}
         self.callback(_withdraw, own, present)
+        self.callback(_restore, owner, stand_ins, earlier)
         present.append(own)
-        self.set(
-            owner, **{name: _stand_in(getattr(owner, name), name, own, present) for name in own}
-        )
+        _assign_all(owner, stand_ins)
 
     def call_before(self, owner: Any, name: str, notice: Callable[..., object]) -> None:
         """Call ``notice`` before each call of a function, with its caller's frame and arguments."""

@@ -19,7 +19,7 @@ from wavetank.stateful.execution.scripts import MachineFailure, RuleInvocation
 from wavetank.stateful.execution.unsimulated_use import unsimulated_causes
 from wavetank.stateful.hypothesis_api.draws import describe_arguments
 from wavetank.stateful.pass_warnings import is_plain_test
-from wavetank.stateful.runtime.home_kubeconfig import reject_home_kubeconfig
+from wavetank.stateful.runtime.kubeconfig_errors import reject_kubeconfig_error
 
 
 def end_timeline(execution: Execution[Any], error: BaseException | None) -> MachineFailure | None:
@@ -36,7 +36,7 @@ def end_timeline(execution: Execution[Any], error: BaseException | None) -> Mach
 
 def failure_from(execution: Execution[Any], error: BaseException) -> MachineFailure:
     """Return the failure that an exception stands for. Call this before the run's cleanup."""
-    reject_home_kubeconfig(error)
+    reject_kubeconfig_error(error)
     is_built_in = isinstance(error, InvariantViolation) and bool(execution.run.findings)
     add_field_hint(error, partial(_helper_hint, execution))
     _hide_secrets_in_arguments(execution)

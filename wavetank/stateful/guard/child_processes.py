@@ -8,11 +8,10 @@ from __future__ import annotations
 
 import json
 import os
-import re
 import socket
 import subprocess
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import ExitStack, suppress
+from contextlib import ExitStack, closing, contextmanager, suppress
 from inspect import signature
 from multiprocessing import context
 from multiprocessing.process import BaseProcess
@@ -23,8 +22,8 @@ from typing import Any
 
 from wavetank.core.interception.patches import Patches, calling_frame
 from wavetank.core.interception.threads import join_really, start_really
-from wavetank.stateful.guard.addresses import address_of_url
-from wavetank.stateful.guard.default_cluster import SERVER_VARIABLES
+from wavetank.stateful.guard.commands import Command
+from wavetank.stateful.guard.default_cluster import SERVER_VARIABLES, inheriting_default
 from wavetank.stateful.guard.guard import Guard
 from wavetank.stateful.guard.simulated_address import (
     FORKED_REFUSAL,
@@ -38,13 +37,9 @@ from wavetank.stateful.runtime.callers import (
     is_importing,
     package_of,
 )
-
-_POPEN_SIGNATURE = signature(subprocess.Popen.__init__)
+from wavetank.stateful.runtime.kubeconfig_errors import OTHER_CONFIGURATION
 
 _STARTS_WITH_ENVIRONMENT = ("execve", "posix_spawn", "posix_spawnp")
-
-_KUBECONFIG_ARGUMENT = re.compile(r"""(?i)kube-?config[=\s]+["']?([^\s"';|&]+)""")
-_URL = re.compile(r"""https?://[^\s"',;|&]+""")
 
 _ACCEPT_SECONDS = 0.02
 _READ_SECONDS = 1
@@ -69,38 +64,63 @@ class ChildProcesses(ExitStack):
         """Notice each start."""
         patches.replace(subprocess.Popen, __init__=self._start_popen)
         patches.replace(os, **dict.fromkeys(_STARTS_WITH_ENVIRONMENT, self._execute))
-        patches.call_before(os, "execv", lambda caller, _, words: self._before_start(caller, words))
-        for name in ("system", "fork", "forkpty"):
-            patches.call_before(os, name, self._before_start)
-        patches.call_before(BaseProcess, "start", lambda caller, _: self._before_start(caller))
+        patches.replace(os, execv=self._execute_here, system=self._run_shell)
+        patches.replace(os, fork=self._fork, forkpty=self._fork)
+        patches.replace(BaseProcess, start=self._fork)
         if hasattr(context, "ForkServerProcess"):  # its server keeps its first environment for good
             patches.set(context.ForkServerProcess, _Popen=vars(context.SpawnProcess)["_Popen"])
-
-    def _execute(
-        self, real: Callable[..., Any], /, path: Any, argv: Any, env: Any, **options: Any
-    ) -> Any:
-        __tracebackhide__ = True
-        caller = calling_frame()
-        if env is not None and is_called_by_user(caller):
-            env = self._with_default_cluster(env)
-        self._before_start(caller, argv, env)
-        return real(path, argv, env, **options)
 
     def _start_popen(self, real: Callable[..., None], /, *arguments: Any, **options: Any) -> None:
         __tracebackhide__ = True
         frames = (frame for frame, _ in walk_stack(calling_frame()))
         caller = next(each for each in frames if package_of(each) != "subprocess")
-        if is_called_by_user(caller):
-            call = _POPEN_SIGNATURE.bind(*arguments, **options)
-            if isinstance(call.arguments["args"], Iterator):
-                call.arguments["args"] = list(call.arguments["args"])
-            environment = call.arguments.get("env")
-            if environment is not None:
-                environment = call.arguments["env"] = self._with_default_cluster(environment)
-            self._before_start(caller, call.arguments["args"], environment)
-            arguments = call.args
-            options = call.kwargs
-        real(*arguments, **options)
+        call = signature(real).bind(*arguments, **options)
+        named = call.arguments
+        if isinstance(named.get("args"), Iterator):
+            named["args"] = list(named["args"])
+        with self._starting(caller, named.get("args"), named.get("env"), named.get("cwd")) as env:
+            if env is not None:
+                named["env"] = env
+            real(*call.args, **call.kwargs)
+
+    def _execute(
+        self, real: Callable[..., Any], /, path: Any, argv: Any, env: Any, **options: Any
+    ) -> Any:
+        __tracebackhide__ = True
+        with self._starting(calling_frame(), argv, env) as environment:
+            return real(path, argv, environment, **options)
+
+    def _execute_here(self, real: Callable[..., Any], path: Any, argv: Any, /) -> Any:
+        __tracebackhide__ = True
+        with self._starting(calling_frame(), argv):
+            return real(path, argv)
+
+    def _run_shell(self, real: Callable[..., Any], /, command: Any) -> Any:
+        __tracebackhide__ = True
+        with self._starting(calling_frame(), command):
+            return real(command)
+
+    def _fork(self, real: Callable[..., Any], /, *arguments: Any) -> Any:
+        __tracebackhide__ = True
+        with self._starting(calling_frame()):
+            return real(*arguments)
+
+    @contextmanager
+    def _starting(
+        self, caller: FrameType, command: Any = (), given: Any = None, folder: Any = None
+    ) -> Iterator[Any]:
+        """Check the start of a process in the block. Yield its variables, if ``given`` any."""
+        __tracebackhide__ = True
+        if self._guard.is_paused or not is_called_by_user(caller, default=True):
+            yield given
+            return
+        with inheriting_default():
+            environment = None if given is None else self._with_default_cluster(given)
+            kubeconfig = (environment or os.environ).get("KUBECONFIG", "")
+            self._check(caller, Command(command or ()), kubeconfig, os.fsdecode(folder or ""))
+            if not is_importing(caller):  # a module only probes the platform
+                self._listen()
+            yield environment
 
     def _with_default_cluster(self, given: Mapping[Any, Any]) -> dict[str, str]:
         """Return an environment that was copied before the test, or built anew, as it is now."""
@@ -113,45 +133,43 @@ class ChildProcesses(ExitStack):
                     environment[name] = os.environ[name]
         return environment
 
-    def _before_start(
-        self, caller: FrameType, command: Any = "", environment: Mapping[str, str] | None = None
-    ) -> None:
-        __tracebackhide__ = True
-        if is_called_by_user(caller):
-            self._check(caller, _text_of(command), environment or os.environ)
-            if not is_importing(caller):  # a module only probes the platform
-                self._listen()
-
-    def _check(self, caller: FrameType, command: str, environment: Mapping[str, str]) -> None:
+    def _check(self, caller: FrameType, command: Command, kubeconfig: str, folder: str) -> None:
         """Refuse a process that is told to use a server which the caller could not use."""
         __tracebackhide__ = True
         guard = self._guard
         action = "starts a process for"
-        for url in _URL.findall(command):
-            guard.check_cluster(address_of_url(url), action)
-        named = map(os.path.expandvars, _KUBECONFIG_ARGUMENT.findall(command))
-        files = files_of(os.pathsep.join((*named, environment.get("KUBECONFIG", ""))))
+        for address in command.addresses():
+            guard.check_cluster(address, action)
+        files = files_of(os.pathsep.join((*command.kubeconfigs(), kubeconfig)), folder)
+        clusters = list(clusters_in(files))
         execution = guard.rule_of(caller)
-        for cluster in clusters_in(files):
+        for cluster in clusters:
             guard.check_cluster(cluster.server, action)
             if execution is not None and not is_server_address(cluster.server):
                 guard.check_in_rule(cluster.server, execution, action)
+        is_wavetanks = all(each.is_served or is_server_address(each.server) for each in clusters)
+        others = [each for each in command.contexts() if each != "wavetank" and "$" not in each]
+        if is_wavetanks and others:
+            guard.refuse(f"a command names the context {others[0]}\n  {OTHER_CONFIGURATION}")
 
     def _listen(self) -> None:
         """Answer the children's requests from now on. An error has the line of the latest start."""
         is_first = self._error is None
         self._error = self._guard.error_here(_PROBLEM)
         if is_first:
-            listener = self.enter_context(listen_on_server_port())
+            listener = self.enter_context(closing(listen_on_server_port()))
             listener.settimeout(_ACCEPT_SECONDS)
             thread = Thread(target=self._reject_requests, args=(listener,), daemon=True)
             start_really(thread)
             self.callback(join_really, thread)
             self.callback(self._is_closed.set)
 
-    def _reject_requests(self, listener: socket.socket) -> None:
+    def _reject_requests(self, listener: Any) -> None:
         while not self._is_closed.is_set():
-            with suppress(OSError), listener.accept()[0] as connection:
+            with (
+                suppress(OSError),
+                closing(socket.SocketType(fileno=listener._accept()[0])) as connection,
+            ):
                 connection.settimeout(_READ_SECONDS)
                 request = b""
                 with suppress(OSError):
@@ -164,11 +182,6 @@ class ChildProcesses(ExitStack):
             return NotSimulated(request.removeprefix(FORKED_REFUSAL).decode(errors="replace"))
         assert self._error is not None
         return self._error
-
-
-def _text_of(command: Any) -> str:
-    words = [command] if isinstance(command, str | bytes | os.PathLike) else command
-    return " ".join(map(os.fsdecode, words))
 
 
 def _rejection() -> bytes:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import _socket
 import re
 import socket
 import ssl
@@ -27,7 +28,7 @@ class Connections:
 
     def patch(self, patches: Patches) -> None:
         """Patch all sockets, also those that exist already."""
-        patches.call_before(socket, "getaddrinfo", self._before_lookup)
+        patches.call_before(_socket, "getaddrinfo", self._before_lookup)  # below any plugin's
         for name in ("connect", "connect_ex"):
             patches.call_before(socket.socket, name, self._before_connect)
         for name in ("send", "sendall"):
@@ -99,7 +100,7 @@ class Connections:
         name = getattr(sock, "server_hostname", None)
         if name:
             guard.check_cluster((name, peer[1]))
-        if has_target or not find_address(peer, guard.clusters.proxies):
+        if has_target or guard.is_paused or not find_address(peer, guard.clusters.proxies):
             return
         if not name or guard.clusters.has_host(name):
             guard.refuse_cluster(

@@ -7,8 +7,8 @@ import errno
 import io
 import os
 import sys
-from collections.abc import Iterator
-from contextlib import AbstractContextManager, ExitStack, contextmanager
+from collections.abc import Iterator, Mapping
+from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext
 from functools import lru_cache
 from pathlib import Path
 from types import FrameType, ModuleType
@@ -17,6 +17,7 @@ from typing import Any
 from wavetank.core.interception.host_names import LOOPBACK
 from wavetank.core.interception.patches import Patches
 from wavetank.stateful.guard.user_clusters import PROXY_VARIABLES, URL_VARIABLES
+from wavetank.stateful.runtime.kubeconfig_errors import HOME_KUBECONFIG
 
 SERVER_VARIABLES = ("KUBERNETES_SERVICE_HOST", "KUBERNETES_SERVICE_PORT", *URL_VARIABLES)
 """These lead to a cluster without a kubeconfig."""
@@ -27,23 +28,53 @@ _DEFAULT_LOCATION = "KUBE_CONFIG_DEFAULT_LOCATION"
 """The official clients and Patroni copy ``KUBECONFIG`` into this variable at their import."""
 
 
+_defaults: list[str] = []
+"""The kubeconfigs of the open blocks of :func:`as_default_cluster`."""
+
+
 @contextmanager
 def as_default_cluster(kubeconfig: str) -> Iterator[None]:
     """During the block, this is the default kubeconfig, and the process is in no pod."""
-    usual = os.environ.get("KUBECONFIG", "~/.kube/config")
-    modules = _modules_with_default_location(len(sys.modules))
-    earlier = {each: vars(each)[_DEFAULT_LOCATION] for each in modules}
     variables = {"KUBECONFIG": kubeconfig, **dict.fromkeys(SERVER_VARIABLES), **_proxy_exceptions()}
+    with ExitStack() as stack:
+        _defaults.append(kubeconfig)
+        stack.callback(_defaults.remove, kubeconfig)
+        stack.enter_context(_configured_by(variables))
+        if Path(SERVICE_ACCOUNT_FOLDER).exists():
+            _hide_service_account(stack.enter_context(Patches()))
+        yield
+
+
+def as_users_default(environment: Mapping[str, str]) -> AbstractContextManager[None]:
+    """During the block, the default cluster is that of an earlier environment."""
+    return _configured_by({e: environment.get(e) for e in ("KUBECONFIG", *SERVER_VARIABLES)})
+
+
+@contextmanager
+def _configured_by(variables: Mapping[str, str | None]) -> Iterator[None]:
+    usual = os.environ.get("KUBECONFIG", HOME_KUBECONFIG)
+    modules = configuration_modules()
+    earlier = {each: vars(each)[_DEFAULT_LOCATION] for each in modules}
     try:
         for module in modules:
-            setattr(module, _DEFAULT_LOCATION, kubeconfig)
-        with _variables(**variables), Patches() as patches:
-            if Path(SERVICE_ACCOUNT_FOLDER).exists():
-                _hide_service_account(patches)
+            setattr(module, _DEFAULT_LOCATION, variables["KUBECONFIG"] or HOME_KUBECONFIG)
+        with _variables(**variables):
             yield
     finally:
-        for module in _modules_with_default_location(len(sys.modules)):  # also the new ones
+        for module in configuration_modules():  # also the new ones
             setattr(module, _DEFAULT_LOCATION, earlier.get(module, usual))
+
+
+def inheriting_default() -> AbstractContextManager[None]:
+    """During the block, ``KUBECONFIG`` is set, even if the test has removed it."""
+    if os.environ.get("KUBECONFIG") or not _defaults:
+        return nullcontext()
+    return _variables(KUBECONFIG=_defaults[-1])
+
+
+def configuration_modules() -> list[ModuleType]:
+    """Return the modules that have copied ``KUBECONFIG`` at their import."""
+    return _modules_with_default_location(len(sys.modules))
 
 
 @lru_cache(maxsize=1)
@@ -52,19 +83,13 @@ def _modules_with_default_location(_module_count: int) -> list[ModuleType]:
     return [each for each in modules if _DEFAULT_LOCATION in vars(each)]
 
 
-def loaded_configurations() -> list[Any]:
-    """Return the defaults that ``load_kube_config`` has stored in the official clients."""
-    modules = _modules_with_default_location(len(sys.modules))
-    classes = (vars(each).get("Configuration") for each in modules)
-    return [loaded for each in classes if (loaded := getattr(each, "_default", None)) is not None]
-
-
 def _hide_service_account(patches: Patches) -> None:
     """Some libraries take the token's file for the sign of a pod, whatever the variables say."""
 
     def check(_caller: FrameType, path: Any = None, *_others: Any, **_options: Any) -> None:
         name = os.fspath(path) if isinstance(path, os.PathLike) else path
-        if isinstance(name, str) and SERVICE_ACCOUNT_FOLDER.removeprefix("/var") in name:
+        is_inside = isinstance(name, str) and SERVICE_ACCOUNT_FOLDER.removeprefix("/var") in name
+        if is_inside and "KUBERNETES_SERVICE_HOST" not in os.environ:
             raise FileNotFoundError(errno.ENOENT, os.strerror(errno.ENOENT), name)
 
     for owner, name in ((builtins, "open"), (io, "open"), (os, "stat")):
@@ -96,9 +121,15 @@ def _variables(**values: str | None) -> Iterator[None]:
     """Set environment variables during the block. None removes one."""
     with ExitStack() as stack:
         for name, value in values.items():
-            stack.callback(_set_variable, name, os.environ.get(name))
+            stack.callback(_restore_variable, name, value, os.environ.get(name))
             _set_variable(name, value)
         yield
+
+
+def _restore_variable(name: str, own: str | None, earlier: str | None) -> None:
+    """The test's ``monkeypatch`` may have restored a value that is older than the block."""
+    if os.environ.get(name) == own:
+        _set_variable(name, earlier)
 
 
 def _set_variable(name: str, value: str | None) -> None:

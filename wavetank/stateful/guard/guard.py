@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import os
 import threading
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from types import FrameType
 from typing import TYPE_CHECKING, Any, NoReturn
 from weakref import WeakKeyDictionary
@@ -16,13 +17,14 @@ from wavetank.stateful.execution.concurrency.runtime import STRAY_REQUEST
 from wavetank.stateful.execution.run_status import RunPhase
 from wavetank.stateful.execution.user_clock import present_execution
 from wavetank.stateful.guard.addresses import find_address
+from wavetank.stateful.guard.default_cluster import as_users_default
 from wavetank.stateful.guard.refusal_text import at_present_line
 from wavetank.stateful.guard.simulated_address import (
     OUTSIDE_PROCEDURE,
     is_server_address,
     tell_parent,
 )
-from wavetank.stateful.guard.user_clusters import UserClusters, is_served
+from wavetank.stateful.guard.user_clusters import UserClusters, is_served, present_environment
 from wavetank.stateful.runtime.callers import (
     NotSimulated,
     is_called_by_user,
@@ -48,10 +50,12 @@ class Guard:
 
     - ``environments``: the user's, as they were before wavetank changed any variable.
     - ``loaded``: the URLs of the configurations that libraries had loaded by then.
+    - ``is_paused``: a fixture that may use the real cluster is running, so nothing is checked.
     """
 
     def __init__(self, environments: Sequence[Mapping[str, str]], loaded: Sequence[str]) -> None:
         self.environments = environments
+        self.is_paused = False
         self._loaded = loaded
         self._process = os.getpid()
         self._thread = real_thread_id()
@@ -64,8 +68,21 @@ class Guard:
         """The user's clusters. The test itself may have set ``KUBECONFIG`` to a further one."""
         present = os.environ.get("KUBECONFIG", "")
         if present not in self._clusters:
-            self._clusters[present] = UserClusters((*self.environments, os.environ), self._loaded)
+            self._clusters[present] = UserClusters(
+                (*self.environments, present_environment()), self._loaded
+            )
         return self._clusters[present]
+
+    @contextmanager
+    def pausing(self) -> Iterator[None]:
+        """Give the block the user's default cluster, and refuse nothing."""
+        was_paused = self.is_paused
+        self.is_paused = True
+        try:
+            with as_users_default(self.environments[-1]):
+                yield
+        finally:
+            self.is_paused = was_paused
 
     # Checks. Each returns only if the caller may go on.
 
@@ -81,7 +98,9 @@ class Guard:
     def check_cluster(self, address: Any, action: str = "connects to") -> None:
         """Refuse the server of a real cluster."""
         __tracebackhide__ = True
-        if not isinstance(address, tuple) or is_server_address(address) or _is_served_here(address):
+        if self.is_paused or not isinstance(address, tuple):
+            return
+        if is_server_address(address) or _is_served_here(address):
             return
         servers = self.clusters.servers
         if (found := find_address(_as_named(address), servers)) is not None:
@@ -121,8 +140,8 @@ class Guard:
         execution.uses.require(Use.ADDRESS)  # the test then starts again, with a server
         rule_run.stop(
             self.error_here(
-                "this instance has no server for libraries; start it from a test "
-                "of pytest, or read self.kubeconfig in one of its methods"
+                "this test cannot start again with a server for libraries; "
+                "read self.kubeconfig in a method of the machine"
             )
         )
 
@@ -131,7 +150,7 @@ class Guard:
     def rule_of(self, caller: FrameType) -> Execution[Any] | None:
         """Return the run whose rule or procedure has led to this frame, if one has."""
         execution = present_execution(self._starter())
-        if execution is None or execution.checks.is_checking:
+        if self.is_paused or execution is None or execution.checks.is_checking:
             return None
         is_procedure = execution.rule_run is not None and execution.rule_run.is_procedure
         if not (is_procedure or execution.phase is RunPhase.IN_RULE):

@@ -13,22 +13,26 @@ from wavetank.core.interception.patches import Patches
 from wavetank.core.interrupts.deadlines import ExternalTimeout
 from wavetank.stateful.guard.child_processes import ChildProcesses
 from wavetank.stateful.guard.connections import Connections
-from wavetank.stateful.guard.default_cluster import as_default_cluster, loaded_configurations
+from wavetank.stateful.guard.default_cluster import as_default_cluster
 from wavetank.stateful.guard.grpc_calls import guard_grpc
 from wavetank.stateful.guard.guard import Guard
+from wavetank.stateful.guard.loaded_configurations import keeping_configurations, loaded_servers
 from wavetank.stateful.guard.simulated_address import (
     is_server_address,
     kubeconfig_file,
     request_outside_procedure,
 )
-from wavetank.stateful.guard.user_clusters import is_served
+from wavetank.stateful.guard.user_clusters import is_served, present_environment
 from wavetank.stateful.runtime.callers import NotSimulated
-from wavetank.stateful.runtime.home_kubeconfig import reject_home_kubeconfig
+from wavetank.stateful.runtime.kubeconfig_errors import reject_kubeconfig_error
 
 _scopes: list[Guard] = []
 """The guard, once for each open scope. Tests on several threads may end in any order."""
 
 _patches = Patches()
+
+_environments: list[Mapping[str, str]] = []
+"""The user's, from before a block that is no test."""
 
 
 @contextmanager
@@ -63,13 +67,15 @@ def raise_in_place_of(error: BaseException | None, refusal: NotSimulated | None)
     if refusal is not None:
         raise refusal from None
     if error is not None:
-        reject_home_kubeconfig(error)
+        reject_kubeconfig_error(error)
 
 
 @contextmanager
-def installed_guard(*earlier_environments: Mapping[str, str]) -> Iterator[Guard]:
+def installed_guard() -> Iterator[Guard]:
     """Install the guard, unless that has been done. The caller must report its refusals."""
-    guard = _scopes[-1] if _scopes else _new_guard(earlier_environments)
+    guard = (
+        _scopes[-1] if _scopes else Guard((*_environments, present_environment()), loaded_servers())
+    )
     _scopes.append(guard)
     try:
         if len(_scopes) == 1:
@@ -81,26 +87,34 @@ def installed_guard(*earlier_environments: Mapping[str, str]) -> Iterator[Guard]
             _patches.close()
 
 
-def _new_guard(earlier_environments: tuple[Mapping[str, str], ...]) -> Guard:
-    """A default configuration without credentials is that of a mock."""
-    loaded = [each.host for each in loaded_configurations() if each.api_key or each.cert_file]
-    return Guard((*earlier_environments, dict(os.environ)), loaded)
-
-
 def _install(guard: Guard) -> None:
-    for each in loaded_configurations():  # later tests rely on it, whatever this one loads
-        _patches.set(type(each), _default=each)
-    if not is_served(os.environ.get("KUBECONFIG", "")):  # as under ``wavetank serve -- pytest``
-        _patches.enter_context(as_default_cluster(kubeconfig_file()))
+    _patches.enter_context(keeping_configurations())
+    _set_default(_patches)
     Connections(guard).patch(_patches)
     _patches.enter_context(ChildProcesses(guard)).patch(_patches)
     guard_grpc(_patches, guard)
 
 
+def _set_default(patches: Patches) -> None:
+    if not is_served(os.environ.get("KUBECONFIG", "")):  # as under ``wavetank serve -- pytest``
+        patches.enter_context(as_default_cluster(kubeconfig_file()))
+
+
+@contextmanager
+def remembering(environment: Mapping[str, str]) -> Iterator[None]:
+    """Let the guards that begin in the block also refuse the clusters of an earlier environment."""
+    _environments.append(environment)
+    try:
+        yield
+    finally:
+        _environments.remove(environment)
+
+
 @contextmanager
 def simulated_default() -> Iterator[None]:
     """Make the simulation the default cluster during the block, also at import. Refuse no other."""
-    with as_default_cluster(kubeconfig_file()), Patches() as patches:
+    with remembering(present_environment()), Patches() as patches:
+        _set_default(patches)
         patches.call_before(socket.socket, "connect", _explain_request)
         yield
 

@@ -61,9 +61,9 @@ def is_server_address(address: Any) -> bool:
     return normal_address(address) == format_address((LOOPBACK, server_port()))
 
 
-def listen_on_server_port() -> socket.socket:
+def listen_on_server_port() -> socket.SocketType:
     """Return a socket that really listens on the port. The port stays reserved after it."""
-    listener = socket.socket()
+    listener = socket.SocketType()  # a test may have blocked ``socket.socket``
     for each in (_reserved_socket(), listener):
         each.setsockopt(socket.SOL_SOCKET, _SHARE_PORT, 1)
     listener.bind((LOOPBACK, server_port()))

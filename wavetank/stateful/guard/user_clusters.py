@@ -61,9 +61,18 @@ def _parse(content: bytes) -> list[ClusterEntry]:
     return clusters
 
 
-def files_of(kubeconfig: str) -> list[Path]:
-    """Return the files of a value of ``KUBECONFIG``."""
-    return [Path(os.path.expanduser(e)) for e in kubeconfig.split(os.pathsep) if e]  # noqa: PTH111
+def present_environment() -> dict[str, str]:
+    """Return a copy of the variables, in which ``PWD`` is true, for the relative paths in them."""
+    environment = dict(os.environ)
+    with suppress(OSError):  # the folder has been deleted
+        environment["PWD"] = str(Path.cwd())
+    return environment
+
+
+def files_of(kubeconfig: str, folder: str = "") -> list[Path]:
+    """Return the files of a value of ``KUBECONFIG``, for a process in this folder."""
+    names = filter(None, kubeconfig.split(os.pathsep))
+    return [Path(folder, os.path.expanduser(each)) for each in names]  # noqa: PTH111
 
 
 def is_served(kubeconfig: str) -> bool:
@@ -106,7 +115,7 @@ class UserClusters:
 
     def _add_environment(self, environment: Mapping[str, str]) -> None:
         home = Path(environment.get("HOME") or os.path.expanduser("~"))  # noqa: PTH111
-        for file in files_of(environment.get("KUBECONFIG", "")):
+        for file in files_of(environment.get("KUBECONFIG", ""), environment.get("PWD", "")):
             self._add_file(file, "KUBECONFIG")
         for pattern in _FILES_IN_HOME:
             for file in sorted(home.glob(pattern)):

@@ -20,11 +20,12 @@ class NotSimulated(BadInput):
     """The user's code needs something that wavetank cannot simulate. That is no counterexample."""
 
 
-def is_called_by_user(caller: FrameType) -> bool:
+def is_called_by_user(caller: FrameType, *, default: bool = False) -> bool:
     """Return whether the frame is the user's code, or a library that the user's code has called.
 
     A module of wavetank that calls the user's functions, which may be those of a library, says so
-    with the variable ``CALLS_USERS_FUNCTIONS``. ``subprocess`` waits for a real process.
+    with the variable ``CALLS_USERS_FUNCTIONS``. ``subprocess`` waits for a real process. The
+    ``default`` is for a thread that has only the frames of libraries, such as a pool's worker.
     """
     frame: FrameType | None = caller
     while frame is not None:
@@ -37,7 +38,7 @@ def is_called_by_user(caller: FrameType) -> bool:
         if is_users_file(frame.f_code.co_filename):
             return True
         frame = frame.f_back
-    return False
+    return default
 
 
 def is_importing(caller: FrameType) -> bool:

@@ -211,7 +211,7 @@ class Runtime(ExitStack):
                 self._handle_error_of(thread, error)
             finally:
                 on_end()
-                if scheduler.present.is_ending:
+                if scheduler.present.is_ending or self._rule_run.is_stopped:
                     self.stale_variables += forget_thread(thread, owners)
 
         self._rule_run.note_wait(caller)

@@ -223,7 +223,11 @@ class Scheduler:
 
     def _take_turn(self, task: Task) -> None:
         __tracebackhide__ = True
-        self._resume(task)
+        try:
+            self._resume(task)
+        except _CONSEQUENCES:  # a task group wraps the exception that ends the rule
+            self._rule_run.raise_if_stopped()
+            raise
         self._rule_run.raise_if_stopped()
         self._note_end_of_turn(task)
         checks = self._execution.checks

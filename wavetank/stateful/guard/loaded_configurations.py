@@ -1,0 +1,39 @@
+"""The defaults that ``load_kube_config`` stores in the official clients, for each new client."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import Any
+
+from wavetank.stateful.guard.default_cluster import configuration_modules
+from wavetank.stateful.guard.simulated_address import server_url
+
+_simulated: dict[Any, Any] = {}
+"""By class, the simulation's configuration from an earlier test, as from a late import."""
+
+
+def _loaded() -> dict[Any, Any]:
+    """Return the default of each class ``Configuration``, which is None until one is loaded."""
+    classes = (vars(each).get("Configuration") for each in configuration_modules())
+    return {each: each._default for each in classes if hasattr(each, "_default")}
+
+
+def loaded_servers() -> list[str]:
+    """Return the URLs of the defaults. One without credentials is that of a mock."""
+    return [e.host for e in _loaded().values() if e is not None and (e.api_key or e.cert_file)]
+
+
+@contextmanager
+def keeping_configurations() -> Iterator[None]:
+    """Let only later such blocks find what the block loads, and only if they have no default."""
+    earlier = _loaded()
+    for kind, default in earlier.items():
+        kind._default = default or _simulated.get(kind)
+    try:
+        yield
+    finally:
+        for kind, default in _loaded().items():
+            if default is not None and default.host == server_url():
+                _simulated[kind] = default
+            kind._default = earlier.get(kind)
