@@ -127,18 +127,26 @@ def test_an_interruption_moves_to_the_end_of_a_long_client(monkeypatch):
     class Late(Etcd):
         earlier_calls = 0
 
-        def count_late(self):
+        def reset(self):
+            time.sleep(1.5)
+            time.sleep(0.5)  # so that it wakes second
+            self.etcd_client().put("n", "10")
+
+        def work_and_count(self):
+            time.sleep(1)
             for number in range(self.earlier_calls // 2):
                 self.etcd_client().put("other", str(number))
                 self.value("other")
+            time.sleep(1)
             self.increment()
 
         @procedure
         def go(self):
-            self.concurrently(self.count_late, self.increment, pause=0)
-            assert self.value("n") == "2"
+            self.concurrently(self.work_and_count, self.reset, pause=0)
+            assert self.value("n") in ("10", "11")
 
     trace = saved_trace(Late)
+    assert interruptions(trace) == ["switch"]
     assert outcome_after(monkeypatch, Late, trace, earlier_calls=102) == "same"
 
 

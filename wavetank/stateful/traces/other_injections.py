@@ -3,7 +3,8 @@
 An edit can move the weak place, or change the time that it takes to hit it: a longer TTL only needs
 a longer pause. So a script that passes is varied as the search would vary it now. First, its
 injections get every combination of their present lengths. Then each one moves to every other place,
-and gets its lengths there. The seconds of a wait are places, and so are the arrivals of a write.
+and gets its lengths there, unless that place only repeats a line of a loop. The seconds of a wait
+are places, and so are the arrivals of a write.
 """
 
 from __future__ import annotations
