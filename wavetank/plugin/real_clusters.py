@@ -96,11 +96,11 @@ class RealClusterGuard:
             return
         from wavetank.stateful.guard.scope import installed_guard, remembering
 
-        refusal = self._guard and self._guard.take_refusal()  # of a test that starts again
+        earlier = self._guard  # of a test that starts again
         self._installed.enter_context(remembering(self._first_environment))
         self._guard = self._installed.enter_context(installed_guard())
         self._is_installed = True
-        if refusal is not None:
+        if earlier is not None and (refusal := earlier.take_refusal()) is not None:
             self._guard.note_refusal(refusal)
 
     def _end(self) -> None:

@@ -15,7 +15,7 @@ _simulated: dict[Any, Any] = {}
 
 def _loaded() -> dict[Any, Any]:
     """Return the default of each class ``Configuration``, which is None until one is loaded."""
-    classes = (vars(each).get("Configuration") for each in configuration_modules())
+    classes: list[Any] = [vars(each).get("Configuration") for each in configuration_modules()]
     return {each: each._default for each in classes if hasattr(each, "_default")}
 
 
