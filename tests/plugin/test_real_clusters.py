@@ -306,3 +306,105 @@ def test_the_cluster_of_serve_is_not_the_users(cluster, session):
     results = session(START + UNDER_SERVE, "--tank-default-cluster", before=serve)
     assert results == {"test_ordinary": "", "test_plain": ""}
     assert not cluster.requests
+
+
+DELETES = {
+    "kubernetes": """
+from kubernetes import client, config
+
+def delete():
+    config.load_kube_config()
+    client.AppsV1Api().delete_namespaced_deployment("web", "default")
+""",
+    "kubernetes_asyncio": """
+import asyncio
+from kubernetes_asyncio import client, config
+
+async def main():
+    await config.load_kube_config()
+    async with client.ApiClient() as api:
+        await client.AppsV1Api(api).delete_namespaced_deployment("web", "default")
+
+def delete():
+    asyncio.run(main())
+""",
+    "lightkube": """
+from lightkube import Client
+from lightkube.resources.apps_v1 import Deployment
+
+def delete():
+    Client().delete(Deployment, "web")
+""",
+}
+
+ROUTES = """
+import pytest
+import shipped
+from hypothesis.stateful import rule
+from wavetank.stateful import RunbookMachine, procedure
+
+class Base(RunbookMachine):
+    built_in_rules = False
+    vary = ()
+
+class InProcedure(Base):
+    @procedure
+    def go(self):
+        shipped.delete()
+        assert self.state.get("Deployment", "web")
+
+class InRule(Base):
+    @rule()
+    def go(self):
+        shipped.delete()
+        assert self.state.objects("Node")
+
+class InTeardown(Base):
+    @procedure
+    def go(self):
+        assert self.kubeconfig and self.kubectl.scale("web", 1)
+
+    def teardown(self):
+        shipped.delete()
+
+def address_of(machine):
+    return machine.api_url
+
+class BeforeAddress(Base):
+    @procedure
+    def go(self):
+        shipped.delete()
+        assert address_of(self) and not self.state.get("Deployment", "web")
+
+@pytest.mark.parametrize("machine", [InProcedure, InRule, InTeardown, BeforeAddress])
+def test_machine(machine):
+    machine.TestCase().runTest()
+
+def test_plain(tank_simulation):
+    tank_simulation()
+    shipped.delete()
+
+@pytest.fixture
+def cleans_up():
+    yield
+    shipped.delete()
+
+def test_fixture(cleans_up, tank_simulation):
+    assert tank_simulation().state.objects("Pod")
+
+def test_served(tank_cluster):
+    with pytest.raises(Exception, match="not found"):
+        shipped.delete()
+"""
+
+
+@pytest.mark.parametrize("library", DELETES)
+def test_no_library_reaches_the_cluster_from_any_place(cluster, session, tmp_path, library):
+    (tmp_path / "shipped.py").write_text(DELETES[library])
+    results = session(ROUTES)
+    assert "api.delete(deployments/web" in results.pop("test_machine[InProcedure]")
+    assert not results.pop("test_machine[BeforeAddress]") and not results.pop("test_served")
+    assert len(results) == 4 and all("only from a @procedure" in each for each in results.values())
+    (replayed,) = session(ROUTES, "traces").values()
+    assert "still violated" in replayed
+    assert not cluster.requests
