@@ -1,7 +1,8 @@
 """Runs asyncio's event loops on simulated time, with in-memory connections.
 
-A loop is simulated from its first use by simulated code until the simulation ends, whoever has
-created it. Before and after that it is an ordinary loop. Its timers keep their remaining time.
+A loop is simulated from its first use by simulated code until the simulation ends, even if other
+code has created it. Before and after that it is an ordinary loop. Its timers keep their remaining
+time.
 """
 
 from __future__ import annotations

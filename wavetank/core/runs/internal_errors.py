@@ -1,4 +1,4 @@
-"""Tells a bug in wavetank, or a lack of memory, from a failure of the code under test.
+"""Separates a bug in wavetank, or a lack of memory, from a failure of the code under test.
 
 Such an internal error says nothing about the user's system, so it is never a counterexample.
 """

@@ -95,7 +95,7 @@ def _hide_in_request(request: Any, hide: Hide) -> Any:
 def course_of(state: EtcdState) -> Iterator[object]:
     """Yield what must not depend on a password: the revisions, and what each client has got.
 
-    The revisions of a key tell it from the others, so the texts are left out.
+    The revisions of a key identify it, so the texts are left out.
     """
     yield [server.store.revision for _, server in state.servers()]
     for client in state.clients.values():

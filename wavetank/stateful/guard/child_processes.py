@@ -123,7 +123,7 @@ class ChildProcesses(ExitStack):
             yield environment
 
     def _with_default_cluster(self, given: Mapping[Any, Any]) -> dict[str, str]:
-        """Return an environment that was copied before the test, or built anew, as it is now."""
+        """Return an environment that was copied before the test, or built from nothing, updated."""
         environment = {os.fsdecode(name): os.fsdecode(value) for name, value in given.items()}
         environment.setdefault("KUBECONFIG", "")
         for name in environment.keys() & {"KUBECONFIG", *SERVER_VARIABLES}:
@@ -134,7 +134,7 @@ class ChildProcesses(ExitStack):
         return environment
 
     def _check(self, caller: FrameType, command: Command, kubeconfig: str, folder: str) -> None:
-        """Refuse a process that is told to use a server which the caller could not use."""
+        """Refuse a process whose command names a server that the caller could not use."""
         __tracebackhide__ = True
         guard = self._guard
         action = "starts a process for"

@@ -126,7 +126,7 @@ class Guard:
         )
 
     def _refuse_real_request(self) -> NoReturn:
-        """A request has come to the simulated address, but not through a simulated connection."""
+        """A request has reached the simulated address, but not through a simulated connection."""
         __tracebackhide__ = True
         execution = present_execution() or present_execution(self._thread)
         rule_run = execution and execution.rule_run
