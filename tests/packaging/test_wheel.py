@@ -152,7 +152,7 @@ def test_plugin_imports_nothing_heavy_in_an_unrelated_run(site: Path, project: P
         *("core.secrets.secret_texts", "core.settings", "core.settings.fix_limit"),
         *("core.settings.jobs", "core.settings.model_checks"),
         *("plugin", "plugin.interrupts", "plugin.patch_file", "plugin.plugin", "plugin.progress"),
-        *("plugin.safe_reports", "plugin.settings", "plugin.summary"),
+        *("plugin.real_clusters", "plugin.safe_reports", "plugin.settings", "plugin.summary"),
         *("plugin.trace_files", "plugin.trace_origins"),
         *("report", "report.patch_file", "search", "search.hunts", "version"),
     )

@@ -68,6 +68,8 @@ def ending_when_interrupted(item: pytest.Item) -> AbstractContextManager[None]:
         return nullcontext()
     from wavetank.core.interrupts.ending import ending_on_interrupt  # other tests do not need it
 
+    if is_simulation_test(item):
+        return ending_on_interrupt(Exception)  # the test's own alarm may be a part of it
     return ending_on_interrupt()
 
 

@@ -250,7 +250,42 @@ def test_shutting_down_an_older_pool_waits_for_the_jobs_of_the_run():
         pool.submit(int)
 
 
+WITH_THREAD = """
+import asyncio, threading
+loop = asyncio.new_event_loop()
+thread = threading.Thread(target=loop.run_forever, daemon=True)
+thread.start()
+
+def ask():
+    return asyncio.run_coroutine_threadsafe(asyncio.sleep(0, 1), loop).result(3000)
+"""
+
+
+def test_the_thread_of_a_module_that_a_run_has_imported_lives_on(tmp_path, monkeypatch):
+    (tmp_path / "with_thread.py").write_text(WITH_THREAD)
+    monkeypatch.syspath_prepend(tmp_path)
+    assert made_in_run(lambda: __import__("with_thread").ask()) == 1
+    module = sys.modules["with_thread"]
+    try:
+        assert module.ask() == made_in_run(module.ask) == 1
+    finally:
+        del sys.modules["with_thread"]
+        module.loop.call_soon_threadsafe(module.loop.stop)
+        module.thread.join()
+        module.loop.close()
+
+
 # Timers and signals.
+
+
+def test_a_procedure_finds_its_own_handler_and_can_ignore_its_own_signal():
+    def go(self):
+        signal.signal(signal.SIGTERM, print)
+        signal.signal(signal.SIGINT, signal.SIG_IGN)
+        os.kill(os.getpid(), signal.SIGINT)
+        return signal.getsignal(signal.SIGTERM), signal.getsignal(signal.SIGINT)
+
+    assert once(go) == (print, signal.SIG_IGN)
 
 
 def test_a_finalizer_leaves_no_timer():

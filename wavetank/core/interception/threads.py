@@ -7,21 +7,30 @@ patch the locks, the one queue that is written in C, and the start and end of a 
 from __future__ import annotations
 
 import sys
+from collections.abc import Callable
 from queue import Empty, SimpleQueue
 from threading import Thread, current_thread
+from types import FrameType
 from typing import Any
 from weakref import WeakKeyDictionary
 
 from wavetank.core.interception.locks import patch_locks
-from wavetank.core.interception.patches import Patches
+from wavetank.core.interception.patches import Patches, calling_frame
 from wavetank.core.interception.simulator import Threads
 
 start_really = Thread.start
 join_really = Thread.join
 
 
-def patch_threads(patches: Patches, threads: Threads) -> None:
-    """Simulate all locks and queues, and the threads that simulated code starts."""
+def patch_threads(
+    patches: Patches,
+    threads: Threads,
+    start_outside: Callable[[Thread, FrameType], bool] = lambda thread, caller: False,
+) -> None:
+    """Simulate all locks and queues, and the threads that simulated code starts.
+
+    ``start_outside`` may start such a thread as a real one instead, and returns whether it has.
+    """
     patch_locks(patches, threads)
     _patch_simple_queue(patches, threads)
     is_running: WeakKeyDictionary[Thread, bool] = WeakKeyDictionary({current_thread(): True})
@@ -30,6 +39,8 @@ def patch_threads(patches: Patches, threads: Threads) -> None:
         __tracebackhide__ = True
         if not threads.controls(sys._getframe(1)):
             real(thread)
+            return
+        if start_outside(thread, calling_frame()):
             return
         if thread.ident is not None:
             raise RuntimeError("threads can only be started once")

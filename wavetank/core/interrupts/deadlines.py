@@ -201,22 +201,29 @@ class _ExternalAlarm:
     pytest-timeout calls ``pytest.fail``, which would look like a failure of the interrupted code.
     """
 
-    def __init__(self, handler: Callable[[int, FrameType | None], object]) -> None:
+    def __init__(
+        self,
+        handler: Callable[[int, FrameType | None], object],
+        catchable: tuple[type[BaseException], ...],
+    ) -> None:
         self._handler = handler
+        self._catchable = catchable
 
     def __call__(self, number: int, frame: FrameType | None) -> None:
         __tracebackhide__ = True
         try:
             self._handler(number, frame)
+        except self._catchable:
+            raise
         except BaseException as error:
             raise_interrupt(ExternalTimeout(error))
 
 
 @contextmanager
-def ending_on_external_timeout() -> Iterator[None]:
+def ending_on_external_timeout(*catchable: type[BaseException]) -> Iterator[None]:
     """End a block of the main thread with what another library's alarm raises.
 
-    If such blocks are nested, the outermost one does so.
+    The block may still catch a ``catchable`` error. Of nested blocks, the outermost one decides.
     """
     __tracebackhide__ = True
     handler = signal.getsignal(signal.SIGALRM) if ALARM_SIGNALS else None
@@ -224,7 +231,7 @@ def ending_on_external_timeout() -> Iterator[None]:
         yield
         return
     try:
-        signal.signal(signal.SIGALRM, _ExternalAlarm(handler))
+        signal.signal(signal.SIGALRM, _ExternalAlarm(handler, catchable))
         yield
     except ExternalTimeout as timeout:
         accept_interrupt()

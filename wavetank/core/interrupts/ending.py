@@ -12,15 +12,16 @@ from wavetank.core.interrupts.signals import raising_once
 
 
 @contextmanager
-def ending_on_interrupt() -> Iterator[None]:
+def ending_on_interrupt(*catchable: type[BaseException]) -> Iterator[None]:
     """End the block with ``KeyboardInterrupt``, or with whatever another library's alarm raises.
 
-    Such blocks may be nested. Python delivers signals only to the main thread.
+    An alarm's ``catchable`` error is an ordinary one. Such blocks may be nested. Python delivers
+    signals only to the main thread.
     """
     __tracebackhide__ = True
     if threading.current_thread() is not threading.main_thread():
         yield
         return
     handlers = nullcontext() if is_keeping_interrupts() else raising_once()
-    with handlers, ending_on_external_timeout(), keeping_interrupts():
+    with handlers, ending_on_external_timeout(*catchable), keeping_interrupts():
         yield

@@ -47,16 +47,19 @@ def patch_signals(runtime: Runtime) -> None:
     def send(real: Any, *arguments: int) -> None:
         __tracebackhide__ = True
         *receiver, number = arguments
-        handler = own_handlers.get(number)
-        if callable(handler) and receiver in ([], [process]) and is_simulated():
-            handler(number, sys._getframe(2))
-        else:
+        handler = own_handlers.get(number, signal.SIG_DFL)
+        if handler == signal.SIG_DFL or receiver not in ([], [process]) or not is_simulated():
             real(*arguments)
+        elif callable(handler):  # else the procedure ignores the signal
+            handler(number, sys._getframe(2))
+
+    def get_handler(real: Any, number: int) -> Any:
+        return own_handlers[number] if number in own_handlers and is_simulated() else real(number)
 
     def set_alarm(no_alarm: object, real: Any, *arguments: float) -> Any:
         return no_alarm if is_simulated() else real(*arguments)
 
-    patches.replace(built_in, signal=set_handler)
+    patches.replace(built_in, signal=set_handler, getsignal=get_handler)
     patches.replace(os, kill=send)
     alarms = {name: partial(set_alarm, result) for name, result in ALARM_FUNCTIONS.items()}
     patches.replace(signal, raise_signal=send, **alarms)

@@ -4,11 +4,16 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Callable, Sequence
-from threading import active_count
+from itertools import takewhile
+from threading import Thread, active_count
+from traceback import walk_stack
+from types import FrameType
 
 from wavetank.core.interception.clocks import real_sleep
+from wavetank.core.interception.threads import start_really
 from wavetank.stateful.execution.concurrency.tasks import Task, TaskKind
-from wavetank.stateful.user_code.call_sites import SourceLine
+from wavetank.stateful.runtime.callers import package_of
+from wavetank.stateful.user_code.call_sites import SourceLine, is_users_file
 
 PAUSES = (0.001, 0.01, 0.1, 0.4, 0.5)
 """The real seconds in which a real thread or process may end a wait, before any time passes."""
@@ -19,7 +24,7 @@ class UnansweredLines(set[SourceLine]):
 
 
 class RealWorkers:
-    """The threads that are older than one run of a procedure, and the processes that it starts."""
+    """The real threads during one run of a procedure, and the processes that it starts."""
 
     def __init__(self, unanswered: UnansweredLines) -> None:
         self._unanswered = unanswered
@@ -28,6 +33,22 @@ class RealWorkers:
     def note_process(self) -> None:
         """Record that the procedure starts a process."""
         self._exist = True
+
+    def start_thread_of_module(self, thread: Thread, caller: FrameType) -> bool:
+        """Really start a thread that a module starts at its import. Return whether it is one.
+
+        The module outlasts the run, and starts it only once. A library's function that the import
+        calls is different, since it starts its thread again on demand.
+        """
+        frames = (frame for frame, _ in walk_stack(caller))
+        own = takewhile(lambda each: package_of(each) != "wavetank", frames)
+        is_import = any(each.f_code.co_name == "_find_and_load" for each in own)
+        code = caller.f_code
+        if not (is_import and (code.co_name == "<module>" or is_users_file(code.co_filename))):
+            return False
+        start_really(thread)
+        self._exist = True
+        return True
 
     def answer_in_time(self, tasks: Sequence[Task], wake: Callable[[], bool]) -> bool:
         """Keep a simulated timeout of these tasks from expiring while a worker does the work.

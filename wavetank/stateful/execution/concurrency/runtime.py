@@ -98,7 +98,7 @@ class Runtime(ExitStack):
         note_imported_modules()
         sockets = Sockets(self, self.network)
         sockets.patch(patches)
-        patch_threads(patches, self)
+        patch_threads(patches, self, self.real_workers.start_thread_of_module)
         self._pools.patch(patches)
         patch_polling(patches, sockets)
         patch_event_loops(patches, sockets)

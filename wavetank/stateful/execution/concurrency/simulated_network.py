@@ -31,7 +31,7 @@ class SimulatedNetwork:
 
     def resolve(self, name: str) -> str | None:
         """Invent an address, so that no query leaves, and the connection's error has the name."""
-        if name.lower() in self._allowed_names():
+        if not self._runtime.needs_schedule or name.lower() in self._allowed_names():
             return None
         return known_address(name) or self.names.address_of(name)
 
