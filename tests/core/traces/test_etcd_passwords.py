@@ -2,12 +2,14 @@
 
 import re
 from base64 import b64decode
+from traceback import format_exception
 
 import pytest
 
 from tests.programs.libraries.machines import Etcd
 from tests.stateful.concurrency.machines import failure_of, replays
 from tests.support.apart import run_pytest_in_fork
+from wavetank.core.errors import BadInput
 from wavetank.core.secrets.secret_texts import hide_in_message
 from wavetank.core.traces.etcd_passwords import passwords_under, register_request
 from wavetank.core.traces.secret_copies import (
@@ -16,7 +18,8 @@ from wavetank.core.traces.secret_copies import (
     without_secret_copies,
 )
 from wavetank.core.traces.trace_file import dump_trace, load_trace
-from wavetank.model.etcd.requests import Compare, Put, Range
+from wavetank.model.etcd.requests import Compare, Put, Range, Txn
+from wavetank.stateful import EtcdMachine
 
 PASSWORD = "MadeUp13x7Qa41Zk9"
 KEY = "/config/db/password"
@@ -64,6 +67,51 @@ def test_a_word_is_hidden_only_after_its_name(form, value):
     text = form.format(key=key, value=value.format("sesame"))
     assert hide_in_message(text) == text.replace("sesame", "redacted")
     assert hide_in_message("open sesame") == "open sesame"
+
+
+@pytest.mark.parametrize(
+    "key", ["/lock/token", "token/", "FENCING_TOKEN", "lock:fencingToken", "/lock/token/2"]
+)
+def test_only_a_number_is_a_fencing_token(key):
+    assert passwords_under(key, "000123") == ()
+    assert passwords_under(key.encode(), b"1" * 20) == ()
+    assert set(passwords_under(key, "123456a")) == {"123456a"}
+
+
+@pytest.mark.parametrize("key", [KEY, "/token/password", "/app/secret", "/api_key"])
+def test_a_number_under_another_name_of_a_credential_is_a_password(key):
+    assert set(passwords_under(key, "482913")) == {"482913"}
+
+
+BAD_CALLS = {
+    "no list": lambda etcd, text: etcd.txn([], Put(KEY, text)),
+    "no list of compares": lambda etcd, text: etcd.txn(Compare(KEY, "value", text)),
+    "no nested list": lambda etcd, text: etcd.txn([], [Txn([], Put(KEY, text))]),
+    "wrong list": lambda etcd, text: etcd.txn([Put(KEY, text)]),
+    "another argument": lambda etcd, text: etcd.txn(None, [Put(KEY, text)]),
+    "tuple": lambda etcd, text: etcd.txn([], [("put", KEY, text)]),
+    "dict": lambda etcd, text: etcd.txn([], [{"key": KEY, "value": text}]),
+    "wrong target": lambda etcd, text: etcd.txn([Compare(KEY, "version", text)]),
+    "as relation": lambda etcd, text: etcd.txn([Compare(KEY, "value", "=", text)]),
+    "list as value": lambda etcd, text: etcd.put(KEY, [text]),
+    "dict as value": lambda etcd, text: etcd.put("/db", {"password": text}),
+    "bytearray": lambda etcd, text: etcd.put(KEY, bytearray(text.encode())),
+    "as lease": lambda etcd, text: etcd.put(KEY, "", text),
+    "as key": lambda etcd, text: etcd.get(Put(KEY, text)),
+    "as filter": lambda etcd, text: etcd.watch("a", filters=[Put(KEY, text)]),
+    "as revision": lambda etcd, text: etcd.watch("a", start_revision={KEY: text}),
+    "as timeout": lambda etcd, text: etcd.watch("a").poll(f"redis://app:{text}@db"),
+}
+
+
+@pytest.mark.parametrize("text", ["sesame", "sesame" + PASSWORD * 9], ids=["word", "long"])
+@pytest.mark.parametrize("call", BAD_CALLS)
+def test_no_error_of_the_client_quotes_a_password(tank_simulation, call, text):
+    etcd = tank_simulation(machine=EtcdMachine).etcd_client()
+    with pytest.raises(BadInput, match="expected") as caught:
+        BAD_CALLS[call](etcd, text)
+    assert "sesame" not in "".join(format_exception(caught.value))
+    assert text not in hide_in_message(f"redis://app:{text}@db")
 
 
 def saved(trace):
@@ -119,6 +167,19 @@ def test_a_lost_reply_of_a_call_with_a_password_replays(key):
     assert trace.machine.calls[0].inside
     assert PASSWORD not in dump_trace(trace)
     assert replays(trace, body, Etcd, lost_replies=True)
+
+
+@pytest.mark.slow
+def test_a_trace_that_compares_fencing_tokens_is_saved_with_them():
+    def body(self):
+        etcd = self.etcd_client()
+        etcd.put("/lock/token", "100009")
+        is_newer = Compare("/lock/token", "value", "100010", "<")
+        assert not etcd.txn([is_newer], [Put("/lock/token", "100010")]).succeeded
+
+    trace = failure_of(body, Etcd)
+    assert requests_in(saved(trace)) == requests_in(trace)
+    assert hide_in_message("/lock/token=100009") == "/lock/token=100009"
 
 
 @pytest.mark.slow

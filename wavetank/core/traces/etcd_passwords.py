@@ -1,32 +1,51 @@
 """The passwords in the requests of a test's own clients of etcd.
 
-A key names its value as a key of a ConfigMap does, so the same passwords are recognized.
+A key names its value as a key of a ConfigMap does, so the same passwords are recognized. The
+exception is a fencing token.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
+import re
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from functools import lru_cache
 from typing import Any, TypeVar
 
-from attrs import evolve
+from attrs import astuple, evolve
 
-from wavetank.core.secrets.passwords import setting_passwords
+from wavetank.core.secrets.passwords import CREDENTIAL_NAME, setting_passwords
+from wavetank.core.secrets.secret_annotations import REDACTED
 from wavetank.core.secrets.secret_texts import register_stored_password
 from wavetank.core.traces.codec import to_json_data
 from wavetank.model.etcd.cluster import EtcdState
-from wavetank.model.etcd.own_clients import OpenOwnWatch, SendOwnRequest
-from wavetank.model.etcd.requests import Compare, OfKeyRange, Put, Txn, prefix_range
+from wavetank.model.etcd.own_clients import OpenOwnWatch, OwnRequest, SendOwnRequest
+from wavetank.model.etcd.requests import (
+    COMPARE_OPERATORS,
+    COMPARE_TARGETS,
+    Compare,
+    OfKeyRange,
+    Put,
+    Txn,
+    prefix_range,
+)
+from wavetank.model.etcd.watch_stream import WatchCreate
 
 T = TypeVar("T")
 
 Hide = Callable[[str, str, str], str]
 """Given a text, the field that has it, and the name of its setting or "", returns it hidden."""
 
+_TOKEN_NAME = re.compile(r"(?:(?<![A-Za-z])(?i:token)|Token)[_.-]?\d*$")
+"""Matches a name whose last word is "token", such as ``lock.token`` or ``fencingToken``."""
 
-def name_of_key(key: str) -> str:
-    """Return a key such as ``/db/password`` as the name of a setting: ``db.password``."""
-    return key.strip("/").replace("/", ".")
+
+def _setting_name(key: str, value: str) -> str:
+    """Return a key such as ``/db/password`` as the name of a setting: ``db.password``.
+
+    A number under a key such as ``/lock/token`` is a fencing token, and gets no name.
+    """
+    name = key.strip("/").replace("/", ".")
+    return "" if value.isdecimal() and _TOKEN_NAME.search(name) else name
 
 
 def passwords_under(key: object, value: object) -> tuple[str, ...]:
@@ -37,11 +56,11 @@ def passwords_under(key: object, value: object) -> tuple[str, ...]:
 @lru_cache(maxsize=4096)
 def _passwords_under(key: str, value: str) -> tuple[str, ...]:
     """Cached, because each run of a search sends the same requests."""
-    return tuple(setting_passwords(name_of_key(key), value))
+    return tuple(setting_passwords(_setting_name(key, value), value))
 
 
 def _as_text(value: object) -> str:
-    if isinstance(value, bytes):
+    if isinstance(value, bytes | bytearray):
         return value.decode(errors="replace")
     return str(value) if isinstance(value, str | int) else ""
 
@@ -66,6 +85,42 @@ def register_requests_in(actions: Iterable[object]) -> None:
             register_request(action.request)
 
 
+def hide_in_bad_argument(argument: object) -> Any:
+    """Register the passwords in an argument that a client rejects, and return it without them."""
+    return _BadArgument().hide(argument)
+
+
+class _BadArgument:
+    """Its parts may be misplaced, so each text counts as the value of the last key before it."""
+
+    def __init__(self) -> None:
+        self._key = ""
+
+    def hide(self, part: Any) -> Any:
+        if isinstance(part, str | bytes | bytearray):
+            return self._hide_text(part)
+        if isinstance(part, OwnRequest | Compare | WatchCreate):
+            return type(part)(*map(self.hide, astuple(part, recurse=False)))
+        if isinstance(part, Mapping):
+            return {self.hide(key): self.hide(value) for key, value in part.items()}
+        if isinstance(part, Collection) and not isinstance(part, range):
+            hidden = list(map(self.hide, part))
+            if hidden != list(part):
+                return tuple(hidden) if isinstance(part, tuple) else hidden
+        return part
+
+    def _hide_text(self, part: str | bytes | bytearray) -> str | bytes | bytearray:
+        text = _as_text(part)
+        if text in (*COMPARE_TARGETS, *COMPARE_OPERATORS):
+            return part
+        if passwords_under(self._key, text):
+            register_request(Put(self._key, text))
+            return REDACTED if isinstance(part, str) else REDACTED.encode()
+        if CREDENTIAL_NAME.match(text):
+            self._key = text
+        return part
+
+
 def hide_in_action(action: T, hide: Hide) -> T:
     """Return an action with the keys and values of its request hidden."""
     if isinstance(action, SendOwnRequest | OpenOwnWatch):
@@ -82,7 +137,7 @@ def _hide_in_request(request: Any, hide: Hide) -> Any:
     key = hide(request.key, "key", "")
     changes = {"key": key}
     if isinstance(request, Put | Compare) and isinstance(request.value, str):
-        changes["value"] = hide(request.value, "value", name_of_key(request.key))
+        changes["value"] = hide(request.value, "value", _setting_name(request.key, request.value))
     if isinstance(request, Compare | OfKeyRange):
         is_prefix = (request.key, request.range_end) == prefix_range(request.key)
         if is_prefix and key != request.key:  # its end has all but the last character of the key

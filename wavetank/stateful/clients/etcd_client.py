@@ -12,7 +12,11 @@ from attrs import frozen
 
 from wavetank.core.errors import BadInput, require_known, short_repr
 from wavetank.core.traces.codec import from_json_data, to_json_data
-from wavetank.core.traces.etcd_passwords import passwords_under, register_request
+from wavetank.core.traces.etcd_passwords import (
+    hide_in_bad_argument,
+    passwords_under,
+    register_request,
+)
 from wavetank.core.traces.trace import CONCURRENT_CLIENT_SUFFIX
 from wavetank.model.etcd.client import WatchSubscription
 from wavetank.model.etcd.client_actions import GiveUp
@@ -156,7 +160,7 @@ class EtcdClient:
         if endpoint is not None and (type(endpoint) is not int or endpoint not in ids):
             raise BadInput(
                 f"{_at('etcd_client')}: endpoint: expected one of the members {list(ids)}, "
-                f"found {short_repr(endpoint)}"
+                f"found {_quoted(endpoint)}"
             )
         self._execution = execution
         self._name = f"client {number}"
@@ -212,7 +216,12 @@ class EtcdClient:
         The response is true in both cases, and its ``succeeded`` distinguishes them. Without
         any operation, a transaction is answered like a serializable read, and so can be stale.
         """
-        return self._send("txn", _transaction(compares, success, failure), TxnReply)
+        try:
+            request = _transaction(compares, success, failure)
+        except BadInput:
+            hide_in_bad_argument((compares, success, failure))  # a traceback shows all three
+            raise
+        return self._send("txn", request, TxnReply)
 
     def compact(self, revision: int) -> CompactReply | EtcdError:
         """Discard the history before a revision."""
@@ -581,6 +590,10 @@ def _at(call: str) -> str:
     return f"{Path(frame.f_code.co_filename).name}:{frame.f_lineno}: {call}"
 
 
+def _quoted(argument: object) -> str:
+    return short_repr(hide_in_bad_argument(argument))
+
+
 def _key_range(method: str, key: str, range_end: str, is_prefix: bool) -> tuple[str, str]:
     if is_prefix and range_end:
         raise BadInput(f"{_at('etcd.' + method)}: pass either range_end or prefix=True")
@@ -606,7 +619,7 @@ def _transaction(compares: object, success: object, failure: object) -> Txn:
 def _tuple_of(where: str, given: object, kind: Any, expected: str) -> tuple[Any, ...]:
     items = tuple(given) if isinstance(given, Iterable) and not isinstance(given, str) else None
     if items is None or not all(isinstance(each, kind) for each in items):
-        raise BadInput(f"{_at(where)}: expected a list of {expected}, found {short_repr(given)}")
+        raise BadInput(f"{_at(where)}: expected a list of {expected}, found {_quoted(given)}")
     return items
 
 
@@ -614,18 +627,26 @@ def _check_request(method: str, request: OwnRequest | WatchCreate) -> None:
     """Raise ``BadInput`` unless a trace could store the request, and gRPC could carry it."""
     register_request(request)  # before an error or a report quotes it
     where = _at(f"etcd.{method}")
-    from_json_data(type(request), to_json_data(request), where, type(request).__name__)
-    if problem := why_malformed(request):
-        raise BadInput(f"{where}: {problem}")
+    if problem := _problem_of(request, where):
+        raise BadInput(_problem_of(hide_in_bad_argument(request), where) or problem)
+
+
+def _problem_of(request: OwnRequest | WatchCreate, where: str) -> str:
+    try:
+        from_json_data(type(request), to_json_data(request), where, type(request).__name__)
+    except BadInput as error:
+        return str(error)
+    problem = why_malformed(request)
+    return f"{where}: {problem}" if problem else ""
 
 
 def _require_seconds(where: str, seconds: object) -> None:
     if not is_duration(seconds):
-        raise BadInput(f"{_at(where)}: expected seconds, 0 or more, found {short_repr(seconds)}")
+        raise BadInput(f"{_at(where)}: expected seconds, 0 or more, found {_quoted(seconds)}")
 
 
 def _require_at_least(where: str, number: object, least: int) -> None:
     if type(number) is not int or number < least:
         raise BadInput(
-            f"{_at(where)}: expected a whole number, {least} or more, found {short_repr(number)}"
+            f"{_at(where)}: expected a whole number, {least} or more, found {_quoted(number)}"
         )
