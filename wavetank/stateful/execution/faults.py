@@ -34,6 +34,8 @@ from wavetank.stateful.uses import Use
 
 def take_action(execution: Execution[Any], action: Action) -> bool:
     """Take an action if it is enabled. Return whether it was."""
+    if not isinstance(action, Action):
+        raise BadInput(f"take: expected an action of the model, found {action!r:.60}")
     run = execution.run
     if (reason := why_not_enabled(run.model, run.state, action)) is None:
         note_call(execution.gaps, "")

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 from hypothesis.errors import UnsatisfiedAssumption
 
 from wavetank.core.context_variables import setting
-from wavetank.core.errors import errors_at
+from wavetank.core.errors import BadInput, errors_at
 from wavetank.model.interface import Action
 from wavetank.search.reduction.reads import OutsideSlice
 from wavetank.stateful.execution.direct_calls import (
@@ -50,6 +50,12 @@ def script_replay_context(script: MachineScript) -> AbstractContextManager[None]
     return setting(SCRIPT_BEING_REPLAYED, script)
 
 
+def require_initialized(machine: ModelMachine[Any]) -> None:
+    """Raise ``BadInput`` if the user's ``__init__`` has not called that of the base class."""
+    if "_wavetank" not in vars(machine):
+        raise BadInput(f"{type(machine).__name__}: __init__ must call super().__init__()")
+
+
 def new_replay_machine(machine: M, script: MachineScript) -> M:
     """Return a new instance that Hypothesis does not drive, at the start of a script."""
     return new_machine_from(machine._wavetank_factory, script)
@@ -60,6 +66,7 @@ def new_machine_from(factory: Callable[[], M], script: MachineScript) -> M:
     reset_hypothesis_targets()
     with script_replay_context(script):
         machine = factory()
+    require_initialized(machine)
     machine._wavetank_factory = factory
     return machine
 
@@ -73,7 +80,9 @@ def new_machine_of_class(
     """
     fair_time = definitions_of(machine).wants_fair_time(options or read_machine_options(machine))
     with script_replay_context(MachineScript((), start=start, fair_time=fair_time)):
-        return machine()
+        instance = machine()
+    require_initialized(instance)
+    return instance
 
 
 def new_template_machine(machine: type[M], options: MachineOptions | None = None) -> M:

@@ -23,7 +23,7 @@ def resolve_object(
     The object may have been deleted. Raises ``BadInput`` for a name that none has ever had,
     except in a concurrent client, for which another one may yet create the object.
     """
-    if not isinstance(obj, str) and hasattr(obj, "metadata"):
+    if not isinstance(obj, str) and _has_kind_and_name(obj):
         return obj.kind, key_of(obj)
     if not isinstance(obj, str) or obj.count("/") != 1:
         raise BadInput(
@@ -61,8 +61,17 @@ def resolve_object(
     return kind, keys.pop()
 
 
+def _has_name(obj: object) -> bool:
+    """An object of a client library may lack any field."""
+    return isinstance(getattr(getattr(obj, "metadata", None), "name", None), str)
+
+
+def _has_kind_and_name(obj: object) -> bool:
+    return isinstance(getattr(obj, "kind", None), str) and _has_name(obj)
+
+
 def _require_name_or_object(what: str, given: object) -> None:
-    if not isinstance(given, str) and not hasattr(given, "metadata"):
+    if not isinstance(given, str) and not _has_name(given):
         raise BadInput(f"expected the name or the object of one {what}, found {given!r:.60}")
 
 
