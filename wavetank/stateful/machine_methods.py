@@ -11,18 +11,14 @@ from inspect import isasyncgenfunction, isgeneratorfunction, signature
 from types import FrameType
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
-from wavetank.core.errors import BadInput
+from wavetank.core.errors import BadInput, errors_at
 from wavetank.core.traces.objects_read import FAILED_WAIT, report_failed_call
+from wavetank.stateful.conditions import holds
 from wavetank.stateful.execution.concurrency.scheduler import BackgroundTask, ClientOptions
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.execution.ignored_results import reject_ignored_last_wait
 from wavetank.stateful.execution.recovery import converge
-from wavetank.stateful.pass_warnings import (
-    holds,
-    is_plain_test,
-    note_call,
-    warn_if_test_passes,
-)
+from wavetank.stateful.pass_warnings import is_plain_test, note_call, warn_if_test_passes
 from wavetank.stateful.runtime.seconds import is_duration, rounded_up
 from wavetank.stateful.user_code.user_source import is_result_used, users_frame
 from wavetank.stateful.uses import ANY_READ, Use
@@ -78,7 +74,8 @@ def wait_until(machine: ModelMachine[Any], condition: Callable[..., object], wit
             f"run_until: expected a function such as `lambda state: ...`, not {condition!r:.60}"
         )
     execution = machine._wavetank
-    takes_state = bool(signature(condition).parameters)
+    with errors_at("run_until: condition", ValueError, advice="wrap it in a lambda"):
+        takes_state = bool(signature(condition).parameters)
     deadline = execution.time.after(validate_seconds("run_until", within))
 
     def is_met() -> bool:
@@ -99,6 +96,8 @@ def wait_until(machine: ModelMachine[Any], condition: Callable[..., object], wit
 
 def wait_for_convergence(execution: Execution[Any], max_rounds: int) -> bool:
     """Heal all faults and let the system converge. Return whether it has."""
+    if not isinstance(max_rounds, int | float):
+        raise BadInput(f"converge: max_rounds={max_rounds!r:.60}: expected a number")
     execution.uses.note(Use.PODS)
     if execution.setup.watcher is not None and is_result_used(users_frame()):
         execution.needs_whole_cluster("asks whether all workloads converge")

@@ -7,7 +7,6 @@ An ``Undecided`` cause then fails the test. Any other cause is a warning.
 from __future__ import annotations
 
 import warnings
-from collections.abc import Callable
 from inspect import unwrap
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypeAlias
@@ -16,7 +15,6 @@ from weakref import WeakKeyDictionary
 from wavetank.core.errors import BadInput
 from wavetank.core.errors import WeakPassWarning as WeakPassWarning
 from wavetank.core.modules.imported_files import file_of_module
-from wavetank.invariants.validation import describe_misleading_truth
 from wavetank.stateful.user_code.user_source import class_definition, is_result_used, users_frame
 
 if TYPE_CHECKING:
@@ -101,17 +99,6 @@ def note_call(gaps: Gaps, problem: str, *, is_returned: bool = True) -> bool:
     is_known = not problem or (is_returned and is_result_used(frame))
     note_gap(gaps, f"{place} {is_returned}", "" if is_known else f"{problem} ({place})")
     return not is_known
-
-
-def holds(machine: ModelMachine[Any], condition: Callable[..., object], *arguments: object) -> bool:
-    """Call a condition of the user's. The test cannot pass if it was true only by its type."""
-    __tracebackhide__ = True
-    result = condition(*arguments)
-    cause = describe_misleading_truth(condition, result)
-    # A precondition may ask whether an attribute of the machine is set, or is not empty.
-    if cause and not any(result is each for each in vars(machine).values()):
-        leave_undecided(machine, cause)
-    return bool(result)
 
 
 def show_pass_warnings(machine: MachineClass) -> None:

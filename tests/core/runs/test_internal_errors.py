@@ -1,9 +1,18 @@
 """A bug in wavetank and a lack of memory are no counterexamples, and no handler hides them."""
 
+import socket
 import sys
+import time
 from contextlib import suppress
+from datetime import date
 from functools import partial
+from operator import attrgetter, methodcaller
+from pathlib import Path
+from queue import Empty, SimpleQueue
+from threading import Lock
+from types import SimpleNamespace
 from urllib.parse import urlsplit
+from uuid import UUID
 
 import grpc
 import pytest
@@ -13,19 +22,23 @@ from hypothesis.stateful import invariant, rule
 
 from tests.programs.libraries.machines import Etcd, Kube
 from tests.stateful.apps import run_test
-from tests.stateful.concurrency.machines import machine_of, once
+from tests.stateful.concurrency.machines import config_map, machine_of, once
 from tests.support.apart import run_pytest_in_fork
 from wavetank.core.defects.source_edit import SourceEdit, apply_edits
 from wavetank.core.errors import BadInput, InternalError, WeakPassWarning
+from wavetank.core.interception.patches import Patches
 from wavetank.core.runs.internal_errors import is_internal_error
-from wavetank.core.runs.step_failures import finding_for_error
+from wavetank.core.runs.step_failures import InternalFinding, finding_for_error
+from wavetank.model.apiserver import server
 from wavetank.model.cluster.clock import PassTime
+from wavetank.model.program import ProgramError, start_program
 from wavetank.programs.libraries import etcd_service, kube_server
 from wavetank.stateful import EtcdMachine
 from wavetank.stateful.clients import etcd_client
 from wavetank.stateful.execution.script_replay import rerun_script
 from wavetank.stateful.execution.scripts import is_test_failure
 from wavetank.stateful.execution.watchers import Watchers
+from wavetank.stateful.guard.connections import Connections
 from wavetank.stateful.phases import shrinking
 
 pytestmark = pytest.mark.slow
@@ -105,6 +118,38 @@ def test_a_failed_assert_in_a_client_is_internal(tank_simulation):
         read_anyway(cluster)
 
 
+@pytest.mark.parametrize("handler", ["handle_update", "handle_binding"])
+def test_a_bug_in_a_program_of_the_model_is_no_counterexample(monkeypatch, handler):
+    def body(self):
+        with monkeypatch.context() as patch:
+            patch.setattr(server, handler, None)
+            self.kubectl.set_image("web", f"shop:{handler}")
+            self.run_for(5)
+
+    error = error_of(machine_of(body, Kube))
+    assert isinstance(error, InternalError)
+    assert "raises TypeError" in str(error)
+    assert not is_counterexample(error)
+
+
+def users_reconcile():
+    yield {}["replicas"]
+
+
+def test_an_error_in_a_program_of_the_users_is_theirs():
+    with pytest.raises(ProgramError) as caught:
+        start_program(users_reconcile)
+    error = caught.value.with_traceback(None)  # a step has no frame of the test
+    assert not isinstance(finding_for_error(PassTime(1), error), InternalFinding)
+
+
+def test_a_bug_in_the_installation_of_a_patch_is_internal(monkeypatch):
+    monkeypatch.setattr(Patches, "call_before", None)
+    with pytest.raises(TypeError) as caught:
+        Connections(SimpleNamespace()).patch(Patches())
+    assert is_internal_error(caught.value.with_traceback(caught.tb.tb_next))
+
+
 def test_a_bug_between_the_rules_is_no_counterexample(monkeypatch):
     monkeypatch.setattr(Watchers, "observe", None)
 
@@ -153,11 +198,22 @@ def recurse(self):
     recurse(self)
 
 
+def send_a_number(self):
+    with socket.socket() as unconnected:
+        self.concurrently(partial(unconnected.send, 1))
+
+
 MISTAKES = [
     (TypeError, lambda self: self.etcd_client().put("a")),
     (TypeError, lambda self: self.run_for(1, 2, 3)),
     (ZeroDivisionError, lambda self: self.run_until(lambda: 1 / 0, within=1)),
     (ValueError, lambda self: self.concurrently(partial(int, "x"), self.increment)),
+    (AttributeError, lambda self: self.run_until(attrgetter("nope"), within=1)),
+    (Empty, lambda self: self.concurrently(partial(SimpleQueue().get, False))),
+    (RuntimeError, lambda self: self.concurrently(Lock().release)),
+    (TypeError, lambda self: self.concurrently(partial(Lock().acquire, True, "1"))),
+    (TypeError, lambda self: self.concurrently(partial(time.sleep, "1"))),
+    (TypeError, send_a_number),
     (KeyError, lambda self: self.state.clients["nobody"]),
     (RecursionError, recurse),
 ]
@@ -175,6 +231,64 @@ def test_bad_input_stays_bad_input(tank_simulation):
         tank_simulation(machine=EtcdMachine).etcd_client().put("a", 1)
     with pytest.raises(BadInput, match="None"):
         tank_simulation().kubectl.scale(None, 1)
+
+
+def test_a_misspelled_condition_gets_a_suggestion():
+    def body(self):
+        self.kubectl.scale("web", 2)  # a failure without a step has no trace
+        self.run_until(methodcaller("ready_pod", "web"), within=1)
+
+    error = error_of(machine_of(body, Kube))
+    assert is_counterexample(error)
+    assert "did you mean 'ready_pods'" in str(error)
+
+
+@pytest.mark.parametrize("value", [b"x", date(2024, 1, 1), UUID(int=1), Path("a"), {1}])
+def test_a_manifest_that_is_no_json_is_bad_input(tank_simulation, value):
+    with pytest.raises(BadInput, match=f"apply: .*{type(value).__name__}"):
+        tank_simulation().kubectl.apply(config_map("a", key=value))
+
+
+LIBRARY_OBJECT = SimpleNamespace(kind=None, metadata=None)
+
+WRONG_TYPES = {
+    "set_image: image=None": lambda cluster: cluster.kubectl.set_image("web", None),
+    "set_image: image=\\[": lambda cluster: cluster.kubectl.set_image("web", ["shop:v2"]),
+    "create: expected YAML": lambda cluster: cluster.kubectl.create(LIBRARY_OBJECT),
+    "delete: expected an object": lambda cluster: cluster.kubectl.delete(LIBRARY_OBJECT),
+    "object of one workload": lambda cluster: cluster.kubectl.scale(LIBRARY_OBJECT, 1),
+    "object of one node": lambda cluster: cluster.kubectl.cordon(LIBRARY_OBJECT),
+    "converge: max_rounds='5'": lambda cluster: cluster.converge("5"),
+    "take: expected an action": lambda cluster: cluster.take("crash"),
+    "run_until: condition": lambda cluster: cluster.run_until(min, within=1),
+}
+
+
+@pytest.mark.parametrize("message", WRONG_TYPES)
+def test_an_argument_of_a_wrong_type_is_bad_input(tank_simulation, message):
+    with pytest.raises(BadInput, match=message):
+        WRONG_TYPES[message](tank_simulation())
+
+
+class Counter:
+    def __init__(self):
+        self.count = 0
+
+
+def test_an_init_without_super_is_bad_input(tank_simulation):
+    class Own(machine_of(read_anyway, Etcd)):
+        def __init__(self):
+            self.count = 0
+
+    class Mixed(Counter, machine_of(read_anyway, Etcd)):
+        pass
+
+    for machine in (Own, Mixed):
+        error = error_of(machine)
+        assert isinstance(error, BadInput)
+        assert f"{machine.__name__}: __init__ must call super().__init__()" in str(error)
+    with pytest.raises(BadInput, match="must call super"):
+        tank_simulation(machine=Own)
 
 
 def test_an_invariant_that_raises_while_a_server_waits_is_a_counterexample():

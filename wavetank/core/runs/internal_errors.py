@@ -7,14 +7,19 @@ from __future__ import annotations
 
 import linecache
 import sys
+from inspect import CO_NESTED
 from opcode import opname
 from pathlib import Path
 from traceback import walk_tb
 from types import FrameType, TracebackType
 
-from wavetank.core.errors import InternalError, InvariantRaised, is_out_of_memory
+from wavetank.core.errors import BadInput, InternalError, InvariantRaised, is_out_of_memory
 from wavetank.core.modules.imported_files import is_known_library
+from wavetank.model.program import ProgramError
 from wavetank.version import __version__
+
+_INTERCEPTION = "wavetank.core.interception."
+_GUARD = "wavetank.stateful.guard."
 
 
 def is_internal_error(error: BaseException) -> bool:
@@ -28,10 +33,12 @@ def is_internal_error(error: BaseException) -> bool:
         return True
     if parts := _parts_of(error):
         return any(map(is_internal_error, parts))
+    if type(error) is ProgramError:  # its subclasses report a broken contract
+        return _is_from_built_in_program(error)
     if type(error).__module__.partition(".")[0] not in sys.stdlib_module_names:
         return False
     frames = [frame for frame, _ in walk_tb(error.__traceback__)]
-    if not all(is_known_library(_module_of(each)) for each in frames):
+    if _has_users_frame(error):
         return False
     if isinstance(error, RecursionError) and not _fill_most_of_stack(frames):
         return False  # the user's recursion has only ended here
@@ -45,6 +52,8 @@ def describe_internal_error(error: BaseException) -> str:
         error = next(filter(is_internal_error, parts), parts[0])
     if isinstance(error, InternalError):
         return str(error)
+    if isinstance(error, ProgramError) and not is_out_of_memory(error):
+        return describe_bug(f"at {error}")
     places = (
         f"{Path(frame.f_code.co_filename).name}:{line}"
         for frame, line in walk_tb(error.__traceback__)
@@ -77,6 +86,18 @@ def _parts_of(error: BaseException) -> tuple[BaseException, ...]:
     return error.exceptions if isinstance(error, BaseExceptionGroup) else ()
 
 
+def _is_from_built_in_program(error: ProgramError) -> bool:
+    """The API server and the controllers must not raise, even with a ``raise`` statement."""
+    cause = error.__cause__
+    if cause is None or isinstance(cause, BadInput) or _has_users_frame(cause):
+        return False
+    return not isinstance(cause, ProgramError) or is_internal_error(cause)
+
+
+def _has_users_frame(error: BaseException) -> bool:
+    return not all(is_known_library(_module_of(each)) for each, _ in walk_tb(error.__traceback__))
+
+
 def _module_of(frame: FrameType) -> str:
     return str(frame.f_globals.get("__name__"))
 
@@ -86,16 +107,30 @@ def _fill_most_of_stack(frames: list[FrameType]) -> bool:
 
 
 def _last_own_entry(entry: TracebackType | None) -> TracebackType | None:
-    """Return None if pytest or Hypothesis has taken over since, as for a fixture or a strategy."""
+    """Return None if pytest or Hypothesis has taken over since, as for a fixture or a strategy.
+
+    A replacement of a function such as ``time.sleep`` acts for its caller, as the real one does.
+    So does a proxy, such as that of the state, when it looks up an attribute.
+    """
     last = None
+    is_in_replacement = False
     while entry is not None:
-        package = _module_of(entry.tb_frame).partition(".")[0]
-        if package == "wavetank":
+        module = _module_of(entry.tb_frame)
+        package = module.partition(".")[0]
+        is_in_replacement |= _is_replacement(entry.tb_frame)
+        passes_call_on = is_in_replacement and module.startswith((_INTERCEPTION, _GUARD))
+        is_lookup = entry.tb_frame.f_code.co_name in ("__getattr__", "__getattribute__")
+        if package == "wavetank" and not (passes_call_on or is_lookup):
             last = entry
         elif package in ("_pytest", "pluggy", "hypothesis"):
             last = None
         entry = entry.tb_next
     return last
+
+
+def _is_replacement(frame: FrameType) -> bool:
+    """A call of a replaced function enters a closure. The code that installs those is none."""
+    return _module_of(frame).startswith(_INTERCEPTION) and bool(frame.f_code.co_flags & CO_NESTED)
 
 
 def _is_accident(error: Exception, entry: TracebackType) -> bool:

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from hypothesis import strategies as st
 
+from wavetank.stateful.conditions import holds
 from wavetank.stateful.execution.run_arguments import Argument
 from wavetank.stateful.execution.scripts import (
     CallNotEnabled,
@@ -17,7 +18,6 @@ from wavetank.stateful.execution.scripts import (
 from wavetank.stateful.hypothesis_api.strategy_values import (
     example_records,
 )
-from wavetank.stateful.pass_warnings import holds
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine
