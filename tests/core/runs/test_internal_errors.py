@@ -287,8 +287,8 @@ def test_an_init_without_super_is_bad_input(tank_simulation):
         error = error_of(machine)
         assert isinstance(error, BadInput)
         assert f"{machine.__name__}: __init__ must call super().__init__()" in str(error)
-    with pytest.raises(BadInput, match="must call super"):
-        tank_simulation(machine=Own)
+        with pytest.raises(BadInput, match="must call super"):
+            tank_simulation(machine=machine)
 
 
 def test_an_invariant_that_raises_while_a_server_waits_is_a_counterexample():
