@@ -79,7 +79,7 @@ def test_a_fence_does(monkeypatch, oversold):
 
 
 def test_a_replay_that_ends_at_its_limit_is_undecided(monkeypatch, oversold):
-    monkeypatch.setattr("wavetank.stateful.traces.other_injections.MAX_RUNS", 3)
+    monkeypatch.setattr("wavetank.stateful.traces.call_variants.MAX_RUNS", 3)
     monkeypatch.setattr(Tickets, "is_fenced", True)
     result = Tickets.replay_trace(oversold)
     assert result.outcome == "undecided"

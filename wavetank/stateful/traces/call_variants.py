@@ -1,0 +1,182 @@
+"""Plays a saved script with other injections in one of its calls, up to a limit of runs."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterable, Iterator
+from typing import TYPE_CHECKING, Any, TypeAlias
+
+from attrs import evolve, frozen
+
+from wavetank.core.traces.places import ABSENCE_EVENTS, Injection, Interruption, Place
+from wavetank.invariants.plurals import format_count
+from wavetank.model.grouping import group_by
+from wavetank.stateful.execution.concurrency.client_log import Absence, ClientLog
+from wavetank.stateful.execution.last_call import log_of_last_call
+from wavetank.stateful.execution.script_replay import rerun_script
+from wavetank.stateful.execution.scripts import MachineFailure, MachineScript, RuleLog
+from wavetank.stateful.traces.interruptions import (
+    interruptions_at,
+    shorter_lengths,
+    with_length,
+    with_quick_failures,
+)
+
+if TYPE_CHECKING:
+    from wavetank.stateful.base import ModelMachine
+
+Plan: TypeAlias = tuple[Injection, ...]
+
+MAX_RUNS = 2000
+"""Most runs in one search of variants. A replay that needs more is undecided."""
+
+
+@frozen
+class InjectionSearch:
+    """The first ``failure`` of a varied script, or else why its pass shows no repair, if so.
+
+    - ``lost_place``: a description of a saved place that its rule no longer has.
+    - ``untried``: a description of the limit that has ended the search.
+    """
+
+    failure: MachineFailure | None = None
+    lost_place: str = ""
+    untried: str = ""
+
+
+class SearchEnded(Exception):
+    """Ends the search with a ``result``."""
+
+    def __init__(self, result: InjectionSearch) -> None:
+        self.result = result
+
+
+class VariantRuns:
+    """Plays scripts out on new instances like ``machine``. ``count`` is the number of those runs.
+
+    With a ``check``, only a failure of that invariant or rule ends the search.
+    """
+
+    def __init__(self, machine: ModelMachine[Any], check: str | None = None) -> None:
+        self.machine = machine
+        self.count = 0
+        self._check = check
+
+    def play(self, script: MachineScript) -> ModelMachine[Any]:
+        """Return the instance that has run. Raises ``SearchEnded`` at a failure, or the limit."""
+        if self.count == MAX_RUNS:
+            limit = f"its limit of {format_count(self.count, 'run')}"
+            untried = f"the search of other lengths and places ended at {limit}, with some untried"
+            raise SearchEnded(InjectionSearch(untried=untried))
+        self.count += 1
+        instances: list[ModelMachine[Any]] = []
+        failure = rerun_script(self.machine, script, on_start=instances.append, plays_out=True)
+        if failure is not None and self._check in (None, failure.name):
+            raise SearchEnded(InjectionSearch(failure))
+        return instances[0]
+
+
+class CallVariants:
+    """Plays a script with other plans for the call at ``index``, each plan once."""
+
+    def __init__(self, runs: VariantRuns, script: MachineScript, index: int) -> None:
+        self._runs = runs
+        self._script = script
+        self._index = index
+        self._absences: dict[Plan, list[Absence]] = {}
+        self._listed: tuple[Plan, RuleLog | None] | None = None
+
+    def note_played(self, plan: Plan, machine: ModelMachine[Any]) -> None:
+        """Record the pauses and the cut-off of a plan that a machine has played."""
+        call = self._script.with_injections(self._index, plan).entries[self._index]
+        log = next((each.log for each in machine._wavetank.spans if each.entry == call), None)
+        self._absences[plan] = log.clients.absences if log and log.clients else []
+
+    def play(self, plan: Plan) -> list[Absence]:
+        """Play a plan out, unless it has been played. Return the absences of the call's clients."""
+        if plan not in self._absences:
+            self.note_played(plan, self._runs.play(self._script.with_injections(self._index, plan)))
+        return self._absences[plan]
+
+    def play_between(
+        self, earlier: Plan, later: Plan, choose: Callable[[RuleLog], Iterable[Injection]]
+    ) -> None:
+        """Play each injection that ``choose`` takes from the log after the ``earlier`` ones.
+
+        Pauses and cut-offs get their lengths, unless the place only repeats a line of a loop.
+        """
+        log = self.log_after(earlier)
+        if log is None:
+            return
+        repeats = _repeated_places(log.clients)
+        for injection in choose(log):
+            plan = (*earlier, injection, *later)
+            if injection.place.without_numbers() in repeats:
+                self.play(plan)
+            elif injection.event in ABSENCE_EVENTS:
+                self.play_lengths(plan, (injection.event,))
+            else:
+                self.play_lengths(plan, ABSENCE_EVENTS)
+
+    def play_lengths(self, plan: Plan, events: Collection[Interruption], first: int = 0) -> None:
+        """Play each combination of lengths of these events, from the position ``first`` on."""
+        if first == len(plan):
+            self.play(plan)
+            return
+        earlier = plan[:first]
+        later = plan[first + 1 :]
+        self.play_lengths(plan, events, first + 1)
+        if plan[first].event in events:
+            for other in self._present_lengths(earlier, plan[first]):
+                self.play_lengths((*earlier, other, *later), events, first + 1)
+
+    def _present_lengths(self, earlier: Plan, saved: Injection) -> Iterator[Injection]:
+        """Yield the injection with each length that the search tries after the earlier ones."""
+        log = self.log_after(earlier)
+        if log is None:
+            return
+        place = saved.place.without_numbers()
+        for each in possible_injections(log):
+            if each.event is saved.event and each.place.without_numbers() == place:
+                yield from self._with_shorter_lengths(earlier, each)
+
+    def _with_shorter_lengths(self, earlier: Plan, full: Injection) -> Iterator[Injection]:
+        """A second pause has the end of the first."""
+        yield full
+        if full.event not in ABSENCE_EVENTS or any(each.event is full.event for each in earlier):
+            return
+        for absence in self.play((*earlier, full)):
+            if absence.event is full.event:
+                yield from (with_length(full, seconds) for seconds in shorter_lengths(absence))
+                if (quick := with_quick_failures(full, absence)) is not None:
+                    yield from self._with_shorter_lengths(earlier, quick)
+
+    def log_after(self, earlier: Plan) -> RuleLog | None:
+        """Return the log of the call with these injections, which lists the places after them."""
+        if self._listed is None or self._listed[0] != earlier:
+            script = self._script.with_injections(self._index, earlier)
+            up_to_call = evolve(script, entries=script.entries[: self._index + 1])
+            self._listed = earlier, log_of_last_call(self._runs.machine, up_to_call)
+        return self._listed[1]
+
+
+def possible_injections(log: RuleLog) -> Iterator[Injection]:
+    """Yield what the search could inject after the last injection of a call."""
+    if log.place_list is not None:
+        for place in log.place_list.injections():
+            yield from place
+        yield from log.place_list.delays()
+        yield from log.place_list.late_writes()
+    if log.clients is not None:
+        for choice in log.clients.choices:
+            yield from map(choice.turn_of, choice.others)
+        for point in log.clients.points:
+            yield from interruptions_at(point, log.clients)
+
+
+def _repeated_places(clients: ClientLog | None) -> set[Place]:
+    """Return the places in a client's loop, but for its first two iterations and its last."""
+    if clients is None:
+        return set()
+    lines = group_by(clients.points, lambda each: (each.place.call, each.place.when, each.stack))
+    visits = (list(dict.fromkeys(each.place for each in points)) for points in lines.values())
+    return {place for places in visits for place in places[2:-1]}
