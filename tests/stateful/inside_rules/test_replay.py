@@ -3,14 +3,15 @@
 import json
 
 import pytest
-from hypothesis.stateful import invariant
+from hypothesis.stateful import invariant, rule
 
 from tests.stateful.apps import counterexample
 from wavetank.core.errors import BadInput
 from wavetank.core.output.brief import briefly
 from wavetank.core.traces.trace_file import dump_trace, load_trace
 from wavetank.report.terminal import format_counterexample
-from wavetank.stateful import procedure, within_seconds
+from wavetank.search.timelines.search import STAGE_SHARES, SearchStage
+from wavetank.stateful import atomic, procedure, within_seconds
 
 pytestmark = pytest.mark.slow
 
@@ -80,3 +81,29 @@ def test_a_procedure_that_is_still_unsafe_fails_at_another_place(shop, method, e
     trace = counterexample(shop)
     setattr(shop, method, edit)
     assert shop.replay_trace(trace).outcome == "same"
+
+
+def test_a_fault_between_rules_is_tried_inside_them(shop, monkeypatch):
+    """At first, the procedure leaves one replica. After the edit, it has one only in its wait."""
+    monkeypatch.setitem(STAGE_SHARES, SearchStage.PAIRS, 2.0)
+
+    class Lasting(shop):
+        @atomic
+        @rule()
+        def shrink(self):
+            self.kubectl.scale("web", 1)
+
+    class Temporary(shop):
+        def wait(self):
+            self.run_for(60)
+            self.kubectl.scale("web", 3)
+            self.run_for(30)
+
+    trace = counterexample(Lasting)
+    assert not any(each.inside for each in trace.machine.calls)
+    result = Temporary.replay_trace(trace)
+    assert result.outcome == "same"
+    assert any(each.inside for each in result.variant.machine.calls)
+
+    Temporary.fewest = 2
+    assert Temporary.replay_trace(trace).outcome == "holds"
