@@ -3,18 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from contextlib import AbstractContextManager, contextmanager
+from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import TYPE_CHECKING
 
 from wavetank.core.context_variables import setting
 from wavetank.core.output.failure_listener import announce_machine
 from wavetank.core.traces.trace import Trace
+from wavetank.stateful.execution.user_clock import simulated_clocks
 from wavetank.stateful.guard.scope import guarding
 from wavetank.stateful.hypothesis_api.contexts import (
     hypothesis_test_function,
     machine_factory_of_test,
 )
+from wavetank.stateful.hypothesis_api.overhead import reduced_gc_frequency
 from wavetank.stateful.options.cluster_defaults import PRESENT_DEFAULTS
 from wavetank.stateful.options.reading import reading_as
 from wavetank.stateful.options.trace_defaults import defaults_of_trace
@@ -34,11 +36,18 @@ def running(test: MachineTest) -> Iterator[MachineTest]:
         yield test
 
 
-def cluster_of_trace(machine: MachineClass, trace: Trace) -> AbstractContextManager[MachineTest]:
-    """Make the block's instances share a set-up, which follows the rules of the trace's format."""
+@contextmanager
+def cluster_of_trace(machine: MachineClass, trace: Trace) -> Iterator[MachineTest]:
+    """Make the block's instances share a set-up, which follows the rules of the trace's format.
+
+    As in a search, the clocks are patched once for all runs.
+    """
     test = current_test(machine)
     defaults = defaults_of_trace(trace, test.options.config)
-    return running(test if defaults is PRESENT_DEFAULTS else MachineTest(machine, defaults))
+    if defaults is not PRESENT_DEFAULTS:
+        test = MachineTest(machine, defaults)
+    with reduced_gc_frequency(), simulated_clocks(), running(test):
+        yield test
 
 
 def current_test(machine: MachineClass) -> MachineTest:
