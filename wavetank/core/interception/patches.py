@@ -161,12 +161,19 @@ class Patches(ExitStack):
         bound method. Once this patch is undone, that calls the replacements which are present at
         the time of the call, and the replaced function if there is none. A mock is left as it is.
         """
-        found = {} if _is_mock(owner) else {e: getattr(owner, e, None) for e in replacements}
-        real = {name: each for name, each in found.items() if each and not _is_mock(each)}
-        own = {name: replacements[name] for name in real}
+        if _is_mock(owner):
+            return
         present = _replacements[owner]
-        stand_ins = {name: _stand_in(each, name, own, present) for name, each in real.items()}
-        earlier = {name: vars(owner).get(name, _ABSENT) for name in own}
+        attributes = vars(owner)
+        own: _Replacements = {}
+        stand_ins = {}
+        earlier = {}
+        for name, replacement in replacements.items():
+            real = getattr(owner, name, None)
+            if real and not _is_mock(real):
+                own[name] = replacement
+                stand_ins[name] = _stand_in(real, name, own, present)
+                earlier[name] = attributes.get(name, _ABSENT)
         self.callback(_withdraw, own, present)
         self.callback(_restore, owner, stand_ins, earlier)
         present.append(own)

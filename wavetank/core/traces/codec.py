@@ -37,6 +37,7 @@ from wavetank.model.stored_names import (
 from wavetank.model.type_structure import unwrap_newtype
 
 _API_CLASSES = frozenset(row.cls for row in KIND_TABLE)
+_SCALARS = (str, int, bool)
 _SURROGATE = re.compile(r"[\ud800-\udfff]")
 
 
@@ -56,6 +57,8 @@ def to_json_data(value: Any, *, terse: bool = False, hint: Any = None) -> Any:
 
     ``hint`` is the value's annotation. If it is a union of classes, the object records its class.
     """
+    if type(value) in _SCALARS:
+        return value
     if _is_api_class(type(value)):
         return encode_object(value, terse=terse)
     if attrs.has(type(value)):
@@ -89,6 +92,7 @@ def _field_default(field: attrs.Attribute[Any]) -> Any:
     return stored_default(field) if factory is None else factory()
 
 
+@cache
 def _tuple_args(hint: Any) -> tuple[Any, ...]:
     """Return the arguments of a ``tuple[...]`` annotation, which may be optional."""
     if typing.get_origin(hint) is tuple:
@@ -119,6 +123,8 @@ def from_json_data(kind: Any, data: Any, where: str, path: str) -> Any:
     ``where`` and ``path`` are the file and the JSON path, for error messages.
     """
     kind = unwrap_newtype(kind)
+    if kind in _SCALARS:
+        return _build_scalar(kind, data, where, path)
     origin = typing.get_origin(kind)
     if _is_api_class(kind):
         return _build_api_object(kind, data, where, path)

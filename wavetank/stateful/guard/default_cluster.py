@@ -121,8 +121,10 @@ def _variables(**values: str | None) -> Iterator[None]:
     """Set environment variables during the block. None removes one."""
     with ExitStack() as stack:
         for name, value in values.items():
-            stack.callback(_restore_variable, name, value, os.environ.get(name))
-            _set_variable(name, value)
+            earlier = os.environ.get(name)
+            if earlier != value:
+                stack.callback(_restore_variable, name, value, earlier)
+                _set_variable(name, value)
         yield
 
 
