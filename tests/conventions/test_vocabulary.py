@@ -33,7 +33,7 @@ EXEMPT_PATHS = {
 }
 EXEMPT_PHRASES = {
     r"--tank-[\w-]*": "options of the pytest plugin",
-    r"\btank_(?:cluster|simulation|model)\b": "released fixtures and settings of the pytest plugin",
+    r"\btank_(?:(?:default_)?cluster|simulation|model)\b": "the plugin's fixtures and settings",
     r'"\w+"': "a stored value, such as a JSON key, in double quotes",
     r"\bActualStateOfWorld\b|\bwritable[ _]layer\b": "terms of Kubernetes",
 }

@@ -148,7 +148,7 @@ def test_only_wavetanks_tests_find_the_default_that_one_of_them_has_loaded(monke
         assert configuration.get_default_copy().host == host
 
 
-def test_a_request_outside_a_procedure_is_told_where_to_go(cluster):
+def test_a_request_outside_a_procedure_learns_where_to_go(cluster):
     with pytest.raises(NotSimulated, match="only from a @procedure; move this"), guarding():
         official("a")
 
