@@ -20,6 +20,7 @@ from wavetank.invariants.network.requests import has_restricted_backends, servin
 from wavetank.invariants.reference.oracle.endpoint_lag import routing_may_lag
 from wavetank.invariants.triggers import with_subject
 from wavetank.model.api.meta import key_of
+from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import Service
 from wavetank.model.cluster.cluster import ControlPlane
@@ -39,12 +40,20 @@ class RequestFailures:
     sent_nowhere: str = ""
 
 
+def _has_node(plane: ControlPlane, pod_key: str) -> bool:
+    return plane.object(Node.kind, plane.object(Pod.kind, pod_key).spec.node_name) is not None
+
+
 def _describe_failure(plane: ControlPlane, event: Requested) -> str:
     """Describe a request that failed although its Service had a serving pod, or return ""."""
     service = None if event.outcome.fate == ANSWERED else plane.object(Service.kind, event.service)
     if service is None or event.outcome.is_denied or has_restricted_backends(service, event):
         return ""
-    serving_pod = next(serving_pod_keys(plane, service), None)
+    serving_pods = serving_pod_keys(plane, service)
+    if not (event.outcome.address or service.spec.publish_not_ready_addresses):
+        # Upstream's reconciler of EndpointSlices skips a pod whose Node is missing.
+        serving_pods = (key for key in serving_pods if _has_node(plane, key))
+    serving_pod = next(serving_pods, None)
     if serving_pod is None:
         return ""
     return f"{event.sentence()}, although pod {serving_pod} is running and ready"

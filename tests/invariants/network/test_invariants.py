@@ -16,13 +16,16 @@ from wavetank.invariants.network.requests import (
     service_routes_only_to_selected_pods,
     service_session_affinity_keeps_same_pod,
     service_with_ready_pod_eventually_responds,
+    serving_pod_keys,
     session_affinity_targets,
 )
+from wavetank.invariants.reference.network.requests import last_failures
 from wavetank.model.assembled.network import NETWORK
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.edits import ObjectPatch
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.traffic import Ask
+from wavetank.model.cluster.users import RemoveNode
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.forwarding import NO_RULES
 from wavetank.model.semantic_types import Uid
@@ -125,3 +128,19 @@ def test_a_removed_node_needs_no_rules() -> None:
 
     assert list(kube_proxy_rules_converge(with_machine()))
     assert not list(kube_proxy_rules_converge(with_machine(gone=True)))
+
+
+def test_a_pod_whose_node_is_missing_needs_no_endpoint() -> None:
+    refused = evolve(observed_request(), outcome=RequestOutcome(LOST, "it has no endpoints"))
+
+    def failure_in(plane: ControlPlane) -> str:
+        return last_failures(last_failures.start(plane), plane, refused, plane).sent_nowhere
+
+    plane = DOORS
+    for node in DOORS.machines:
+        assert "is running and ready" in failure_in(plane)
+        plane = NETWORK.step(plane, RemoveNode(node)).state
+        if not any(plane.object("Node", pod.spec.node_name) for pod in plane.objects("Pod")):
+            break
+    assert any(serving_pod_keys(plane, plane.object("Service", refused.service)))
+    assert not failure_in(plane)
