@@ -11,6 +11,7 @@ import pytest
 
 from wavetank.core.errors import BadInput, InternalError, InvariantRaised
 from wavetank.core.models import model_named
+from wavetank.core.modules.frames import module_of
 from wavetank.core.platforms import relative_path
 from wavetank.core.runs.internal_errors import describe_internal_error, is_internal_error
 from wavetank.core.runs.run import Run
@@ -69,7 +70,7 @@ def _is_internal(item: pytest.Item, error: BaseException) -> bool:
     """A test that does not use wavetank may run out of memory too."""
     if list(_find_violations(error)) or not is_internal_error(error):
         return False
-    modules = (str(frame.f_globals.get("__name__")) for frame, _ in walk_tb(error.__traceback__))
+    modules = (module_of(frame) for frame, _ in walk_tb(error.__traceback__))
     has_run = any(
         e.startswith("wavetank.") and not e.startswith("wavetank.plugin") for e in modules
     )

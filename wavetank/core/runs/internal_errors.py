@@ -14,6 +14,7 @@ from traceback import walk_tb
 from types import FrameType, TracebackType
 
 from wavetank.core.errors import BadInput, InternalError, InvariantRaised, is_out_of_memory
+from wavetank.core.modules.frames import module_of
 from wavetank.core.modules.imported_files import is_known_library
 from wavetank.model.program import ProgramError
 from wavetank.version import __version__
@@ -37,10 +38,9 @@ def is_internal_error(error: BaseException) -> bool:
         return _is_from_built_in_program(error)
     if type(error).__module__.partition(".")[0] not in sys.stdlib_module_names:
         return False
-    frames = [frame for frame, _ in walk_tb(error.__traceback__)]
     if _has_users_frame(error):
         return False
-    if isinstance(error, RecursionError) and not _fill_most_of_stack(frames):
+    if isinstance(error, RecursionError) and not _fills_most_of_stack(error):
         return False  # the user's recursion has only ended here
     entry = _last_own_entry(error.__traceback__)
     return isinstance(error, Exception) and entry is not None and _is_accident(error, entry)
@@ -95,15 +95,11 @@ def _is_from_built_in_program(error: ProgramError) -> bool:
 
 
 def _has_users_frame(error: BaseException) -> bool:
-    return not all(is_known_library(_module_of(each)) for each, _ in walk_tb(error.__traceback__))
+    return not all(is_known_library(module_of(each)) for each, _ in walk_tb(error.__traceback__))
 
 
-def _module_of(frame: FrameType) -> str:
-    return str(frame.f_globals.get("__name__"))
-
-
-def _fill_most_of_stack(frames: list[FrameType]) -> bool:
-    return len(frames) > sys.getrecursionlimit() // 2
+def _fills_most_of_stack(error: BaseException) -> bool:
+    return len(list(walk_tb(error.__traceback__))) > sys.getrecursionlimit() // 2
 
 
 def _last_own_entry(entry: TracebackType | None) -> TracebackType | None:
@@ -115,7 +111,7 @@ def _last_own_entry(entry: TracebackType | None) -> TracebackType | None:
     last = None
     is_in_replacement = False
     while entry is not None:
-        module = _module_of(entry.tb_frame)
+        module = module_of(entry.tb_frame)
         package = module.partition(".")[0]
         is_in_replacement |= _is_replacement(entry.tb_frame)
         passes_call_on = is_in_replacement and module.startswith((_INTERCEPTION, _GUARD))
@@ -130,7 +126,7 @@ def _last_own_entry(entry: TracebackType | None) -> TracebackType | None:
 
 def _is_replacement(frame: FrameType) -> bool:
     """A call of a replaced function enters a closure. The code that installs those is none."""
-    return _module_of(frame).startswith(_INTERCEPTION) and bool(frame.f_code.co_flags & CO_NESTED)
+    return module_of(frame).startswith(_INTERCEPTION) and bool(frame.f_code.co_flags & CO_NESTED)
 
 
 def _is_accident(error: Exception, entry: TracebackType) -> bool:

@@ -16,10 +16,11 @@ from typing import TYPE_CHECKING, Any
 from wavetank.core.interception.clocks import patch_clocks, real_sleep
 from wavetank.core.interception.patches import Patches
 from wavetank.core.interception.thread_state import real_thread_id
+from wavetank.core.modules.frames import package_of
 from wavetank.core.servers.real_programs import served_ports
 from wavetank.stateful.execution.endless_loops import LoopDetector
 from wavetank.stateful.options.rule_options import RuleOptions
-from wavetank.stateful.runtime.callers import is_called_by_user, package_of
+from wavetank.stateful.runtime.callers import is_called_by_user
 
 if TYPE_CHECKING:
     from wavetank.stateful.execution.execution import Execution

@@ -22,6 +22,7 @@ from typing import Any
 
 from wavetank.core.interception.patches import Patches, calling_frame
 from wavetank.core.interception.threads import join_really, start_really
+from wavetank.core.modules.frames import package_of
 from wavetank.stateful.guard.commands import Command
 from wavetank.stateful.guard.default_cluster import SERVER_VARIABLES, inheriting_default
 from wavetank.stateful.guard.guard import Guard
@@ -31,12 +32,7 @@ from wavetank.stateful.guard.simulated_address import (
     listen_on_server_port,
 )
 from wavetank.stateful.guard.user_clusters import clusters_in, files_of
-from wavetank.stateful.runtime.callers import (
-    NotSimulated,
-    is_called_by_user,
-    is_importing,
-    package_of,
-)
+from wavetank.stateful.runtime.callers import NotSimulated, is_called_by_user, is_importing
 from wavetank.stateful.runtime.kubeconfig_errors import OTHER_CONFIGURATION
 
 _STARTS_WITH_ENVIRONMENT = ("execve", "posix_spawn", "posix_spawnp")

@@ -12,6 +12,7 @@ from weakref import WeakKeyDictionary
 
 from wavetank.core.interception.host_names import LOOPBACK, format_address, normal_address
 from wavetank.core.interception.thread_state import real_thread_id
+from wavetank.core.modules.frames import package_of
 from wavetank.core.servers.real_programs import served_ports
 from wavetank.stateful.execution.concurrency.runtime import STRAY_REQUEST
 from wavetank.stateful.execution.run_status import RunPhase
@@ -25,11 +26,7 @@ from wavetank.stateful.guard.simulated_address import (
     tell_parent,
 )
 from wavetank.stateful.guard.user_clusters import UserClusters, is_served, present_environment
-from wavetank.stateful.runtime.callers import (
-    NotSimulated,
-    is_called_by_user,
-    package_of,
-)
+from wavetank.stateful.runtime.callers import NotSimulated, is_called_by_user
 from wavetank.stateful.uses import Use
 
 if TYPE_CHECKING:

@@ -8,6 +8,7 @@ from traceback import walk_stack
 from types import FrameType
 
 from wavetank.core.errors import BadInput
+from wavetank.core.modules.frames import module_of, package_of
 from wavetank.stateful.user_code.call_sites import is_users_file
 
 _FRAMEWORKS = frozenset(("wavetank", "hypothesis", "_pytest", "pluggy", "bdb", "_pydevd_bundle"))
@@ -29,7 +30,7 @@ def is_called_by_user(caller: FrameType, *, default: bool = False) -> bool:
     """
     frame: FrameType | None = caller
     while frame is not None:
-        module = str(frame.f_globals.get("__name__"))
+        module = module_of(frame)
         package = module.partition(".")[0]
         if package == "subprocess":
             return False
@@ -50,11 +51,6 @@ def is_program_module(name: str) -> bool:
     """Return whether a module is the user's or a library's, and no part of the test's tools."""
     package = name.partition(".")[0]
     return package not in _FRAMEWORKS and package not in sys.stdlib_module_names
-
-
-def package_of(frame: FrameType) -> str:
-    """Return the top-level package of the frame's code."""
-    return str(frame.f_globals.get("__name__")).partition(".")[0]
 
 
 def users_line(caller: FrameType) -> str:

@@ -10,7 +10,9 @@ from pathlib import PurePath
 from traceback import walk_tb
 
 from wavetank.core.errors import BadInput
+from wavetank.core.modules.frames import module_of
 from wavetank.core.modules.imported_files import file_of_module
+from wavetank.core.modules.static_values import is_instance
 from wavetank.stateful.runtime.callers import NotSimulated, is_program_module
 from wavetank.stateful.user_code.call_sites import is_users_file
 
@@ -56,8 +58,8 @@ def _involves_home_kubeconfig(error: Exception) -> bool:
     """Return whether the error comes from ``open``, or from a library, with that path."""
     values = [error.filename] if isinstance(error, OSError) else []
     for frame, _ in walk_tb(error.__traceback__):
-        module = str(frame.f_globals.get("__name__"))
+        module = module_of(frame)
         if is_program_module(module) and not is_users_file(frame.f_code.co_filename):
             values += frame.f_locals.values()
     spellings = (HOME_KUBECONFIG, expanduser(HOME_KUBECONFIG))  # noqa: PTH111
-    return any(str(each) in spellings for each in values if issubclass(type(each), str | PurePath))
+    return any(str(each) in spellings for each in values if is_instance(each, str | PurePath))

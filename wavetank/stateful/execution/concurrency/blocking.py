@@ -13,7 +13,8 @@ from traceback import walk_stack
 from typing import NoReturn
 
 from wavetank.core.interrupts.deadlines import timer
-from wavetank.stateful.runtime.callers import NotSimulated, is_importing, package_of, users_line
+from wavetank.core.modules.frames import package_of
+from wavetank.stateful.runtime.callers import NotSimulated, is_importing, users_line
 
 TICK_SECONDS = 0.25
 

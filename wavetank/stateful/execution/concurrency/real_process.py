@@ -14,7 +14,8 @@ from traceback import walk_stack
 from types import FrameType
 from typing import TYPE_CHECKING, Any
 
-from wavetank.stateful.runtime.callers import is_importing, package_of
+from wavetank.core.modules.frames import package_of
+from wavetank.stateful.runtime.callers import is_importing
 
 if TYPE_CHECKING:
     from wavetank.stateful.execution.concurrency.runtime import Runtime

@@ -11,8 +11,8 @@ from types import FrameType
 
 from wavetank.core.interception.clocks import real_sleep
 from wavetank.core.interception.threads import start_really
+from wavetank.core.modules.frames import package_of
 from wavetank.stateful.execution.concurrency.tasks import Task, TaskKind
-from wavetank.stateful.runtime.callers import package_of
 from wavetank.stateful.user_code.call_sites import SourceLine, is_users_file
 
 PAUSES = (0.001, 0.01, 0.1, 0.4, 0.5)

@@ -24,6 +24,7 @@ from wavetank.core.interception.sockets import Sockets
 from wavetank.core.interception.thread_pools import ThreadPools
 from wavetank.core.interception.thread_state import ThreadStates, real_thread_id
 from wavetank.core.interception.threads import patch_threads
+from wavetank.core.modules.frames import package_of
 from wavetank.stateful.execution.concurrency.finalizers import silence_late_finalizers
 from wavetank.stateful.execution.concurrency.origins import Origin
 from wavetank.stateful.execution.concurrency.peers import ClientEnd, Peer
@@ -40,11 +41,7 @@ from wavetank.stateful.execution.concurrency.thread_owners import (
 )
 from wavetank.stateful.execution.scripts import is_test_failure
 from wavetank.stateful.execution.user_clock import MONOTONIC_ORIGIN, patches_of_test
-from wavetank.stateful.runtime.callers import (
-    NotSimulated,
-    is_called_by_user,
-    package_of,
-)
+from wavetank.stateful.runtime.callers import NotSimulated, is_called_by_user
 from wavetank.stateful.user_code.call_sites import is_users_file
 
 if TYPE_CHECKING:

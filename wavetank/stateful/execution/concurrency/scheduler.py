@@ -24,6 +24,7 @@ from types import FrameType
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from wavetank.core.interception.thread_state import ThreadState
+from wavetank.core.modules.frames import package_of
 from wavetank.core.traces.places import Injection, Interruption, Place, When
 from wavetank.model.evolve import evolve
 from wavetank.stateful.execution.call_records import CallRecord
@@ -47,7 +48,6 @@ from wavetank.stateful.execution.concurrency.stalls import (
 from wavetank.stateful.execution.concurrency.tasks import Task, TaskKind, Wait, counters_in
 from wavetank.stateful.execution.scripts import is_test_failure
 from wavetank.stateful.execution.unwinding import Unwind
-from wavetank.stateful.runtime.callers import package_of
 from wavetank.stateful.user_code.call_sites import STATE_READ, SourceLine, method_of
 
 if TYPE_CHECKING:

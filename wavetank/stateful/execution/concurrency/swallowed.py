@@ -8,7 +8,7 @@ from traceback import walk_tb
 from typing import TYPE_CHECKING, Any
 
 from wavetank.core.interception.patches import Patches
-from wavetank.stateful.runtime.callers import package_of
+from wavetank.core.modules.frames import package_of
 from wavetank.stateful.user_code.call_sites import is_users_file
 
 if TYPE_CHECKING:
