@@ -194,7 +194,9 @@ def timed_steps(clock: ManualClock, monkeypatch: pytest.MonkeyPatch) -> ManualCl
 @pytest.fixture
 def no_margins(monkeypatch: pytest.MonkeyPatch) -> None:
     """A failed machine does not bisect its durations, which can take longer than its search."""
-    monkeypatch.setattr("wavetank.stateful.phases.margins.failure_thresholds", lambda *_, **__: [])
+    monkeypatch.setattr(
+        "wavetank.stateful.explanation.margins.failure_thresholds", lambda *_, **__: []
+    )
 
 
 @pytest.fixture

@@ -16,10 +16,10 @@ from claims import SUBJECTS
 from claims.witness import CLAIMS
 from wavetank.engine.timelines import first_failure, new_timeline_search
 from wavetank.search.lineage.search import LineageSearch
+from wavetank.stateful.context.current_test import running
+from wavetank.stateful.context.machine_test import MachineTest
 from wavetank.stateful.execution.script_replay import new_machine_of_class
-from wavetank.stateful.phases.context import MachineTest
-from wavetank.stateful.phases.current_test import running
-from wavetank.stateful.phases.timelines import MachineClient
+from wavetank.stateful.searches.timeline_client import MachineClient
 
 LINEAGE_STEPS = 5000
 

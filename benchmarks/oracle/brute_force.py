@@ -21,8 +21,8 @@ from benchmarks.oracle.claims import load_test, longest_below
 from benchmarks.oracle.sampler import HEAL
 from benchmarks.oracle.scripts import HOLDER, LEADER, LONGEST, SHORTEST, Event, Script, ScriptedRun
 from wavetank.model.cluster.control_plane_health import why_controllers_stall, why_writes_fail
-from wavetank.stateful.phases.context import MachineTest
-from wavetank.stateful.phases.current_test import running
+from wavetank.stateful.context.current_test import running
+from wavetank.stateful.context.machine_test import MachineTest
 
 WRITES = "writes"
 CONTROLLERS = "controllers"

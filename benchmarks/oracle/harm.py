@@ -15,12 +15,12 @@ from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.model.cluster.host_operations import HostOperation
 from wavetank.model.cluster.worker_operations import WorkerOperation
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
+from wavetank.stateful.context.current_test import running
+from wavetank.stateful.context.machine_test import MachineTest
 from wavetank.stateful.execution.direct_calls import call_without_hypothesis
 from wavetank.stateful.execution.script_replay import new_machine_of_class
 from wavetank.stateful.execution.scripts import RuleInvocation
 from wavetank.stateful.options.definitions import definitions_of
-from wavetank.stateful.phases.context import MachineTest
-from wavetank.stateful.phases.current_test import running
 
 TARGETS = 4
 SECONDS_AFTER = 45

@@ -14,7 +14,7 @@ OTHER_CLASSES = {
     ("wavetank/checks/runner.py", "self.cache.findings"),
     ("wavetank/checks/whatif/driver.py", "other.actions"),
     ("wavetank/search/timelines/visits.py", "result.actions"),
-    ("wavetank/stateful/execution/concurrency/scheduler.py", "task.origin"),
+    ("wavetank/stateful/calls/concurrency/scheduler.py", "task.origin"),
     ("wavetank/stateful/machines.py", "cls.model"),
 }
 """Fields that have the name of a field of ``Run``, but belong to another class."""

@@ -23,10 +23,10 @@ from wavetank.engine.answers import NO_ZONES, Question
 from wavetank.engine.search_order import SearchOrder
 from wavetank.engine.timelines import play_search
 from wavetank.stateful import KubeMachine, WeakPassWarning, operations_finish
+from wavetank.stateful.context.current_test import running
+from wavetank.stateful.context.machine_test import MachineTest
 from wavetank.stateful.execution.script_replay import new_template_machine
-from wavetank.stateful.phases.context import MachineTest
-from wavetank.stateful.phases.current_test import running
-from wavetank.stateful.phases.timelines import MachineClient
+from wavetank.stateful.searches.timeline_client import MachineClient
 
 
 def with_service(text):

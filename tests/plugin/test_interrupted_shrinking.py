@@ -38,7 +38,7 @@ def interrupted(run, **_options):
 
 
 def test_a_generated_machine_saves_its_failure_and_ends_the_session(tmp_path, monkeypatch):
-    monkeypatch.setattr("wavetank.stateful.phases.shrinking.shrink", interrupted)
+    monkeypatch.setattr("wavetank.stateful.explanation.shrinking.shrink", interrupted)
     (tmp_path / "test_terms.py").write_text(TESTS)
     run_pytest_in_fork(tmp_path).assert_outcomes(failed=1, passed=0)
     assert list(tmp_path.glob("traces/raft-member_2_has_no_term-*.json"))

@@ -87,7 +87,7 @@ def brief_failures(no_margins, monkeypatch):
             f"wavetank.engine.{module}.with_fewest_assumptions", lambda _, outcome: outcome
         )
     monkeypatch.setattr("wavetank.stateful.traces.machine_traces.sampled_digests", lambda *_: ())
-    monkeypatch.setattr("wavetank.stateful.phases.report.add_model_violation", lambda *_: None)
+    monkeypatch.setattr("wavetank.stateful.explanation.report.add_model_violation", lambda *_: None)
 
 
 FAILING = {

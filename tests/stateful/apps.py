@@ -94,7 +94,7 @@ def run_test(machine, examples=1, number=0, is_verbose=True, *, is_brief=False, 
 @pytest.fixture
 def whole_search(monkeypatch):
     """The timelines of a test with one random run are not cut short."""
-    monkeypatch.setattr("wavetank.stateful.phases.timelines.STEPS_PER_RULE", 84_000)
+    monkeypatch.setattr("wavetank.stateful.searches.timeline_client.STEPS_PER_RULE", 84_000)
 
 
 @contextmanager
@@ -123,7 +123,7 @@ def no_climb(monkeypatch):
 @pytest.fixture
 def no_shipped_traces(monkeypatch):
     """For a test of a Raft or etcd machine that asserts nothing about what its search finds."""
-    monkeypatch.setattr("wavetank.stateful.phases.shipped_traces.shipped_runs", lambda _: ())
+    monkeypatch.setattr("wavetank.stateful.searches.shipped_traces.shipped_runs", lambda _: ())
 
 
 @pytest.fixture
@@ -154,8 +154,10 @@ def brief_counterexample(machine, **more):
     A machine with ``fix_seconds`` keeps the last, because its fix starts from that list.
     """
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("wavetank.stateful.phases.margins.failure_thresholds", lambda *_, **__: [])
-        patch.setattr("wavetank.stateful.phases.report.add_model_violation", lambda *_: None)
+        patch.setattr(
+            "wavetank.stateful.explanation.margins.failure_thresholds", lambda *_, **__: []
+        )
+        patch.setattr("wavetank.stateful.explanation.report.add_model_violation", lambda *_: None)
         patch.setattr("wavetank.stateful.traces.machine_traces.describe_recovery", lambda _: ())
         if not getattr(machine, "fix_seconds", 0):
             patch.setitem(runner._FURTHER_SECTIONS, "listing all failures", lambda *_: None)

@@ -6,7 +6,7 @@ from hypothesis.stateful import invariant, rule
 from tests.docs.output import assert_documented
 from tests.stateful.apps import brief_counterexample, counterexample, run_test
 from tests.stateful.cascade_apps import HTTP, TCP, autoscaler, node, server
-from tests.stateful.phases.test_margins import sections
+from tests.stateful.explanation.test_margins import sections
 from tests.stateful.traffic_apps import manifest, write
 from wavetank import Behaviour
 from wavetank.stateful import KubeMachine, requests_succeed

@@ -19,11 +19,11 @@ from wavetank.search.assumptions.corners import INNER_POINTS, further_corners, h
 from wavetank.search.assumptions.durations import MAX_SECONDS
 from wavetank.search.timelines.search import SearchStage, TimelineSearch
 from wavetank.stateful import KubeMachine, requests_succeed, within_seconds
+from wavetank.stateful.context.drawn_assumptions import plainest
 from wavetank.stateful.execution.script_replay import new_template_machine, rerun_script
 from wavetank.stateful.execution.scripts import MachineScript
 from wavetank.stateful.options.setup import load_machine_setup
 from wavetank.stateful.passes.statistics import pop_totals
-from wavetank.stateful.phases.drawn_assumptions import plainest
 
 PROBED = '"web:v1", readinessProbe: {tcpSocket: {port: 80}, periodSeconds: 1}'
 
@@ -116,7 +116,7 @@ class TestFailuresInCorners:
     @pytest.fixture(autouse=True)
     def no_margins(self, monkeypatch):
         monkeypatch.setattr(
-            "wavetank.stateful.phases.margins.failure_thresholds", lambda *_, **__: []
+            "wavetank.stateful.explanation.margins.failure_thresholds", lambda *_, **__: []
         )
 
     def test_a_quick_start_with_a_slow_shutdown(self, app):

@@ -14,8 +14,8 @@ from tests.support.apart import run_pytest_in_fork
 from wavetank import EtcdConfig, always
 from wavetank.model.etcd.config import ServerConfig
 from wavetank.stateful import EtcdMachine
-from wavetank.stateful.execution.rule_places import PLACES_IN_LEASE
-from wavetank.stateful.phases.injections import MAX_FROM_START
+from wavetank.stateful.calls.rule_places import PLACES_IN_LEASE
+from wavetank.stateful.searches.injections import MAX_FROM_START
 
 pytestmark = pytest.mark.slow
 

@@ -72,7 +72,9 @@ def no_later_stages(monkeypatch, whole_search):
     """Other timings and pairs cannot find these failures by luck."""
     monkeypatch.setitem(STAGE_SHARES, SearchStage.VARIATIONS, 0)
     monkeypatch.setitem(STAGE_SHARES, SearchStage.PAIRS, 0)
-    monkeypatch.setattr("wavetank.stateful.phases.margins.failure_thresholds", lambda *_, **__: [])
+    monkeypatch.setattr(
+        "wavetank.stateful.explanation.margins.failure_thresholds", lambda *_, **__: []
+    )
 
 
 def test_a_crash_at_the_end_of_the_longest_run_misses_the_deadline(app):

@@ -17,7 +17,7 @@ from tests.stateful.concurrency.machines import Etcd, machine_of
 from tests.support.clock import HANG_SECONDS
 from wavetank.core.interception.patches import Patches
 from wavetank.core.interrupts import deadlines
-from wavetank.stateful.execution.concurrency import runtime
+from wavetank.stateful.calls.concurrency import runtime
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(HANG_SECONDS, method="signal")]
 

@@ -10,7 +10,7 @@ from tests.support.store_controllers import write_project
 from wavetank.core.extensions import load_extensions
 from wavetank.search.assumptions.assumptions import LUCKIEST
 from wavetank.stateful import KubeMachine
-from wavetank.stateful.phases.context import MachineTest
+from wavetank.stateful.context.machine_test import MachineTest
 
 pytestmark = pytest.mark.slow
 

@@ -4,8 +4,15 @@ import pytest
 from hypothesis.stateful import invariant
 
 from tests.stateful.apps import counterexample, deployment, run_test, violated_claim
-from tests.stateful.phases.test_fixes import applied_fix
-from tests.stateful.phases.test_reduction import IDLE, machine, names, nodes, plan_for_web, workload
+from tests.stateful.explanation.test_fixes import applied_fix
+from tests.stateful.searches.test_reduction import (
+    IDLE,
+    machine,
+    names,
+    nodes,
+    plan_for_web,
+    workload,
+)
 from wavetank.stateful import within_seconds
 
 pytestmark = pytest.mark.usefixtures("whole_search")

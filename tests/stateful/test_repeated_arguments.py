@@ -13,7 +13,8 @@ from wavetank.core.errors import BadInput
 from wavetank.core.traces.replay import replay
 from wavetank.core.traces.trace_file import dump_trace, load_trace
 from wavetank.stateful import EtcdMachine, KubeMachine, procedure
-from wavetank.stateful.execution.scripts import InvalidScript, MachineScript, RuleInvocation
+from wavetank.stateful.calls.failure_kinds import InvalidScript
+from wavetank.stateful.execution.scripts import MachineScript, RuleInvocation
 from wavetank.stateful.hypothesis_api.contexts import run_in_hypothesis_test
 from wavetank.stateful.hypothesis_api.draws import Draw, ResultId
 

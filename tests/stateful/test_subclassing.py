@@ -44,7 +44,7 @@ spec:
 
 @pytest.fixture(autouse=True)
 def _keep_out_of_the_summary(monkeypatch):
-    monkeypatch.setattr("wavetank.stateful.phases.run_start.count_run", lambda *_: None)
+    monkeypatch.setattr("wavetank.stateful.run_start.count_run", lambda *_: None)
 
 
 def run(machine, examples=40):

@@ -23,16 +23,16 @@ from wavetank.stateful import (
     procedure,
     writes_succeed,
 )
+from wavetank.stateful.context.current_test import running
+from wavetank.stateful.context.machine_test import MachineTest
 from wavetank.stateful.execution.claim_state import ClaimState
 from wavetank.stateful.execution.script_replay import new_machine_of_class
 from wavetank.stateful.hypothesis_api.contexts import run_in_hypothesis_test
 from wavetank.stateful.pass_warnings import NothingTested, restart_causes
 from wavetank.stateful.passes.statistics import pop_totals
-from wavetank.stateful.phases.context import MachineTest
-from wavetank.stateful.phases.current_test import running
-from wavetank.stateful.phases.remote_timelines import RemoteTest
-from wavetank.stateful.phases.timelines import MachineClient
 from wavetank.stateful.runner import run_machine_test
+from wavetank.stateful.searches.remote_timelines import RemoteTest
+from wavetank.stateful.searches.timeline_client import MachineClient
 from wavetank.stateful.traces.machine_replay import script_from_trace
 from wavetank.stateful.uses import ANY_READ, NO_USE, Use
 
@@ -212,7 +212,7 @@ def rebooting(only_in_random_runs):
 @pytest.mark.parametrize("has_runner", [True, False])
 @pytest.mark.parametrize("only_in_random_runs", [False, True])
 def test_a_failure_after_widening_replays(only_in_random_runs, has_runner, monkeypatch):
-    monkeypatch.setattr("wavetank.stateful.phases.shrinking.MAX_SHRINK_STEPS", 0)
+    monkeypatch.setattr("wavetank.stateful.explanation.shrinking.MAX_SHRINK_STEPS", 0)
     machine = rebooting(only_in_random_runs)
 
     def trace_of(**options):
@@ -263,18 +263,20 @@ class Reads(TwoHosts):
 
 @pytest.mark.usefixtures("whole_search")
 def test_a_use_in_a_forked_worker_widens_the_search(monkeypatch):
-    monkeypatch.setattr("wavetank.stateful.phases.parallel_timelines.SECONDS_BEFORE_WORKERS", 0)
+    monkeypatch.setattr("wavetank.stateful.searches.parallel_timelines.SECONDS_BEFORE_WORKERS", 0)
     monkeypatch.setattr("wavetank.stateful.workers.forks.why_not_fork", lambda: "")
-    monkeypatch.setattr("wavetank.stateful.phases.hypothesis_runs._run_share", lambda *_: None)
+    monkeypatch.setattr("wavetank.stateful.searches.random_runs._run_share", lambda *_: None)
     assert "a host's boot 180 s" in run_test(type("Forked", (Reads,), {"timeline_jobs": 2}))
 
 
 @pytest.mark.parametrize("allowed", [NO_USE, Use.PODS | Use.BOOTS])
 def test_a_dask_task_reports_only_the_passes_that_its_uses_allow(allowed, monkeypatch):
-    monkeypatch.setattr("wavetank.stateful.phases.timeline_instances.capture_output", lambda: bool)
+    monkeypatch.setattr(
+        "wavetank.stateful.searches.timeline_instances.capture_output", lambda: bool
+    )
     visits = []
     monkeypatch.setattr(
-        "wavetank.stateful.phases.parallel_timelines.SharedSearch.advance",
+        "wavetank.stateful.searches.parallel_timelines.SharedSearch.advance",
         lambda shared: visits.extend(islice(shared._search.upcoming(), 1)),
     )
     with running(MachineTest(Reads)) as test:

@@ -40,8 +40,8 @@ from wavetank.stateful.workers.forks import why_not_fork
 @pytest.fixture
 def accepted(monkeypatch):
     """Workers start after the first timeline. The list gets each one that they have passed."""
-    monkeypatch.setattr("wavetank.stateful.phases.parallel_timelines.SECONDS_BEFORE_WORKERS", 0)
-    monkeypatch.setattr("wavetank.stateful.phases.timelines.STEPS_PER_RULE", 500)
+    monkeypatch.setattr("wavetank.stateful.searches.parallel_timelines.SECONDS_BEFORE_WORKERS", 0)
+    monkeypatch.setattr("wavetank.stateful.searches.timeline_client.STEPS_PER_RULE", 500)
     # Earlier tests may have left idle threads.
     monkeypatch.setattr("wavetank.stateful.workers.forks.why_not_fork", lambda: "")
     timelines, accept = [], TimelineSearch.accept
@@ -367,7 +367,7 @@ from hypothesis.stateful import invariant
 
 from wavetank.search.timelines.search import TimelineSearch
 from wavetank.stateful import KubeMachine
-from wavetank.stateful.phases import parallel_timelines
+from wavetank.stateful.searches import parallel_timelines
 from wavetank.engine import progress
 from wavetank.stateful.workers import dask
 

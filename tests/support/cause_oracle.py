@@ -18,7 +18,7 @@ from wavetank.core.traces.trace import CAUSE_TITLE
 from wavetank.model.cluster.failures import CrashNode
 from wavetank.model.cluster.users import Drain
 from wavetank.report.explanation import failures
-from wavetank.stateful.execution.scripts import InvalidScript
+from wavetank.stateful.calls.failure_kinds import InvalidScript
 from wavetank.stateful.traces import machine_traces
 
 RERUN_MODULES = (

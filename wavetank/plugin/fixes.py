@@ -20,9 +20,9 @@ from wavetank.engine.fixes.search import FIX_TITLE, not_tried
 from wavetank.engine.fixes.trials import Refutation
 from wavetank.plugin.simulations import SimulationFactory, factory_of
 from wavetank.stateful import ClusterMachine, ModelMachine
-from wavetank.stateful.execution.scripts import is_test_failure
+from wavetank.stateful.calls.failure_kinds import is_test_failure
+from wavetank.stateful.explanation.fixes import find_fix
 from wavetank.stateful.options.reading import reading_as
-from wavetank.stateful.phases.fixes import find_fix
 from wavetank.stateful.user_code.snapshots import copy_containers
 
 _FIXTURE = "tank_simulation"

@@ -22,7 +22,7 @@ from .clients.kubectl.requests import RejectedRequestWarning as RejectedRequestW
 from .clients.node_operations import NodeOperationResult as NodeOperationResult
 from .clients.worker_nodes import WorkerAnswer as WorkerAnswer
 from .clients.worker_nodes import Workers as Workers
-from .execution.concurrency.scheduler import BackgroundTask as BackgroundTask
+from .calls.concurrency.scheduler import BackgroundTask as BackgroundTask
 from .machines import ClusterMachine as ClusterMachine
 from .machines import ConsensusMachine as ConsensusMachine
 from .machines import EtcdMachine as EtcdMachine

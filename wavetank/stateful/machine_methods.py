@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from wavetank.core.errors import BadInput, errors_at
 from wavetank.core.traces.objects_read import FAILED_WAIT, report_failed_call
+from wavetank.stateful.calls.concurrency.scheduler import BackgroundTask, ClientOptions
 from wavetank.stateful.conditions import holds
-from wavetank.stateful.execution.concurrency.scheduler import BackgroundTask, ClientOptions
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.execution.ignored_results import reject_ignored_last_wait
 from wavetank.stateful.execution.recovery import converge

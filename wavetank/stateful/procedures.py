@@ -11,7 +11,7 @@ from hypothesis.errors import InvalidDefinition
 from hypothesis.stateful import precondition, rule
 from hypothesis.strategies import SearchStrategy
 
-from wavetank.stateful.execution.rule_run import RuleRun
+from wavetank.stateful.calls.rule_run import RuleRun
 from wavetank.stateful.guard.scope import guarding
 from wavetank.stateful.options.rule_options import (
     ATOMIC_ATTRIBUTE,

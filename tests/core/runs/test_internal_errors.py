@@ -34,12 +34,12 @@ from wavetank.model.cluster.clock import PassTime
 from wavetank.model.program import ProgramError, start_program
 from wavetank.programs.libraries import etcd_service, kube_server
 from wavetank.stateful import EtcdMachine
+from wavetank.stateful.calls.failure_kinds import is_test_failure
 from wavetank.stateful.clients import etcd_client
 from wavetank.stateful.execution.script_replay import rerun_script
-from wavetank.stateful.execution.scripts import is_test_failure
 from wavetank.stateful.execution.watchers import Watchers
+from wavetank.stateful.explanation import shrinking
 from wavetank.stateful.guard.connections import Connections
-from wavetank.stateful.phases import shrinking
 
 pytestmark = pytest.mark.slow
 

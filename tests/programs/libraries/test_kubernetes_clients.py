@@ -20,7 +20,7 @@ from tests.stateful.concurrency.machines import (
 from wavetank.core.traces.trace_file import dump_trace, load_trace
 from wavetank.report.focus import EventRanker
 from wavetank.report.folded_steps import format_folded_steps
-from wavetank.stateful.execution.concurrency import finalizers
+from wavetank.stateful.calls.concurrency import finalizers
 
 pytestmark = pytest.mark.slow
 

@@ -214,5 +214,5 @@ def test_the_budget_of_the_timelines_counts_the_work_of_a_library(monkeypatch):
         assert self.send("GET", CONFIG_MAPS)[0] == 200
 
     assert "; 3 faults at 1 injection point" in summary_of(read, Crashing)
-    monkeypatch.setattr("wavetank.stateful.execution.concurrency.runtime.CONNECTION_COST", 10**9)
+    monkeypatch.setattr("wavetank.stateful.calls.concurrency.runtime.CONNECTION_COST", 10**9)
     assert "; 1 of 3 faults at 1 injection point" in summary_of(read, Crashing)

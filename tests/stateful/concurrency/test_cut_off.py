@@ -64,7 +64,7 @@ class Election(Etcd):
 
 
 def test_a_leader_that_ignores_timeouts_leads_beside_the_next(monkeypatch):
-    monkeypatch.setattr("wavetank.stateful.phases.schedules.BUDGET", 20_000)
+    monkeypatch.setattr("wavetank.stateful.searches.schedules.BUDGET", 20_000)
     trace = counterexample(Election)
     assert interruptions(trace) == ["cut off"]
     assert trace.machine.calls[0].inside[0].place.pause < 30

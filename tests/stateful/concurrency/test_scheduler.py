@@ -26,7 +26,7 @@ from wavetank.core.errors import BadInput
 from wavetank.model.digest import digest
 from wavetank.model.raft.group.clocks import TimeOut
 from wavetank.stateful import RaftMachine, procedure
-from wavetank.stateful.execution.concurrency import blocking
+from wavetank.stateful.calls.concurrency import blocking
 
 pytestmark = pytest.mark.slow
 

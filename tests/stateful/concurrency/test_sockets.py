@@ -33,7 +33,7 @@ from tests.stateful.concurrency.machines import (
 )
 from wavetank import KubeConfig
 from wavetank.core.errors import BadInput
-from wavetank.stateful.execution.concurrency import peers, runtime
+from wavetank.stateful.calls.concurrency import peers, runtime
 from wavetank.stateful.guard.simulated_address import server_port
 from wavetank.stateful.user_code.call_sites import CallName
 

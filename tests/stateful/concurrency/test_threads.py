@@ -23,7 +23,7 @@ from tests.stateful.concurrency.machines import (
 )
 from wavetank.core.errors import BadInput
 from wavetank.core.interception.thread_state import real_thread_id
-from wavetank.stateful.execution.concurrency import blocking, real_workers
+from wavetank.stateful.calls.concurrency import blocking, real_workers
 from wavetank.stateful.pass_warnings import WeakPassWarning
 
 pytestmark = pytest.mark.slow

@@ -5,7 +5,7 @@ from hypothesis.stateful import invariant
 
 from tests.stateful.apps import counterexample, run_test
 from tests.stateful.control_plane.test_leaders import Plane
-from tests.stateful.phases.test_climb import only_climb  # noqa: F401
+from tests.stateful.searches.test_climb import only_climb  # noqa: F401
 from wavetank import ControlPlaneConfig, writes_succeed
 from wavetank.model.cluster.host_faults import CrashHost, PauseMember
 from wavetank.model.cluster.servers import CrashServer

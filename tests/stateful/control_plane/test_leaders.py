@@ -23,10 +23,10 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.search.assumptions.assumptions import Assumptions
 from wavetank.search.assumptions.leaders import ROLE_TITLES, LeaderSpace
 from wavetank.stateful import FullMachine, KubeMachine
+from wavetank.stateful.context.current_test import cluster_of_trace, running
+from wavetank.stateful.context.drawn_assumptions import draw_assumptions
+from wavetank.stateful.context.machine_test import MachineTest
 from wavetank.stateful.execution.script_replay import new_machine_of_class
-from wavetank.stateful.phases.context import MachineTest
-from wavetank.stateful.phases.current_test import cluster_of_trace, running
-from wavetank.stateful.phases.drawn_assumptions import draw_assumptions
 
 ZONES = {"a": "zone-a", "b": "zone-b", "c": "zone-c"}
 REORDERED = {"b": "zone-b", "c": "zone-c", "a": "zone-a"}
@@ -221,7 +221,7 @@ def test_a_pass_counts_the_placements():
 
 @pytest.mark.slow
 def test_a_placement_from_which_nothing_was_played_is_not_sampled(monkeypatch):
-    monkeypatch.setattr("wavetank.stateful.phases.timelines.STEPS_PER_RULE", 1)
+    monkeypatch.setattr("wavetank.stateful.searches.timeline_client.STEPS_PER_RULE", 1)
     machine = rebooting(list("abc"), reconciles=controllers_reconcile(within=30))
     lines = run_test(machine).splitlines()
     (about_leaders,) = (each for each in lines if "distinct placements" in each)

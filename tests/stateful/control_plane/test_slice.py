@@ -12,9 +12,9 @@ from wavetank import ControlPlaneConfig
 from wavetank.engine.slices import ETCD_SLICE
 from wavetank.search.reduction.reads import OutsideSlice
 from wavetank.stateful import RunbookMachine, controllers_reconcile, procedure, writes_succeed
-from wavetank.stateful.phases.context import MachineTest
-from wavetank.stateful.phases.current_test import running
-from wavetank.stateful.phases.timelines import MachineClient
+from wavetank.stateful.context.current_test import running
+from wavetank.stateful.context.machine_test import MachineTest
+from wavetank.stateful.searches.timeline_client import MachineClient
 
 pytestmark = pytest.mark.slow
 

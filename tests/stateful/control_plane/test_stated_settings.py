@@ -18,7 +18,7 @@ from wavetank.core.traces.trace_file import read_trace
 from wavetank.core.variants.control_plane import with_control_plane
 from wavetank.model.digest import digest
 from wavetank.stateful import FullMachine
-from wavetank.stateful.phases.current_test import cluster_of_trace, current_test
+from wavetank.stateful.context.current_test import cluster_of_trace, current_test
 
 SOLE_HOST = ["web.yaml", "sole_host.yaml"]
 

@@ -11,8 +11,8 @@ from wavetank import ControlPlaneConfig
 from wavetank.core.traces.places import Injection, Interruption, Place, When
 from wavetank.core.traces.trace_file import dump_trace, load_trace
 from wavetank.stateful import FullMachine, procedure
-from wavetank.stateful.execution.rule_places import PlaceList
-from wavetank.stateful.phases.injections import _sample
+from wavetank.stateful.calls.rule_places import PlaceList
+from wavetank.stateful.searches.injections import _sample
 
 slow = pytest.mark.slow
 

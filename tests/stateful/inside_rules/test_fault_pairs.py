@@ -6,8 +6,8 @@ import pytest
 
 from tests.stateful.apps import counterexample, run_test, violated_claim
 from wavetank.stateful import EtcdMachine, RaftMachine, procedure
-from wavetank.stateful.execution.scripts import RuleLog
-from wavetank.stateful.phases import injections
+from wavetank.stateful.calls.rule_log import RuleLog
+from wavetank.stateful.searches import injections
 
 pytestmark = pytest.mark.slow
 
@@ -113,6 +113,6 @@ def test_long_runs_get_fewer_pairs():
 def test_the_work_of_libraries_limits_the_pairs(monkeypatch):
     work = injections.LIBRARY_WORK_IN_PAIRS
     monkeypatch.setattr(
-        "wavetank.stateful.execution.rule_run.RuleLog", lambda: RuleLog(library_work=work)
+        "wavetank.stateful.calls.rule_run.RuleLog", lambda: RuleLog(library_work=work)
     )
     assert pairs_in(run_test(writer())) == 1

@@ -17,7 +17,7 @@ from wavetank.search.assumptions.assumptions import LUCKIEST
 from wavetank.search.timelines.inside_rules import LineEvent, Tier
 from wavetank.search.timelines.search import SearchStage, TimelineSearch
 from wavetank.stateful import RunbookMachine, WeakPassWarning, procedure, writes_succeed
-from wavetank.stateful.execution.injection_order import Candidates, grouped
+from wavetank.stateful.calls.injection_order import Candidates, grouped
 from wavetank.stateful.passes.inside_summary import describe_inside_rules
 
 slow = pytest.mark.slow
@@ -27,8 +27,8 @@ NODES = [f"n{number}" for number in range(1, 10)]
 @pytest.fixture
 def only_keys(monkeypatch, no_margins):
     """No steps are left for a sample, or for faults outside the procedure."""
-    monkeypatch.setattr("wavetank.stateful.phases.timelines.INSIDE_PROCEDURE_SHARE", 0)
-    monkeypatch.setattr("wavetank.stateful.phases.timelines.STEPS_PER_RULE", 200)
+    monkeypatch.setattr("wavetank.stateful.searches.timeline_client.INSIDE_PROCEDURE_SHARE", 0)
+    monkeypatch.setattr("wavetank.stateful.searches.timeline_client.STEPS_PER_RULE", 200)
 
 
 @pytest.fixture
@@ -108,7 +108,9 @@ def test_early_repairs_come_before_the_sample_under_other_durations(app, no_marg
         play(search, task, target)
 
     monkeypatch.setattr(TimelineSearch, "_play", record)
-    monkeypatch.setattr("wavetank.stateful.phases.timelines.LASTING_FAULT_REPAIR_SHARE", 0.002)
+    monkeypatch.setattr(
+        "wavetank.stateful.searches.timeline_client.LASTING_FAULT_REPAIR_SHARE", 0.002
+    )
     run_test(Scale)
     first_repair = played.index((True, SearchStage.REPAIRS, None))
     assert (False, SearchStage.INSIDE, Tier.LINE) not in played[first_repair:]
@@ -200,7 +202,7 @@ def test_missing_roles_are_not_called_complete(killed, monkeypatch):
 def test_workers_stop_after_the_same_injections(killed, monkeypatch):
     alone = run_test(killed)
     monkeypatch.setenv("WAVETANK_JOBS", "2")
-    monkeypatch.setattr("wavetank.stateful.phases.parallel_timelines.SECONDS_BEFORE_WORKERS", 0)
+    monkeypatch.setattr("wavetank.stateful.searches.parallel_timelines.SECONDS_BEFORE_WORKERS", 0)
     assert "lines and roles: complete" in alone
     assert run_test(killed) == alone
 

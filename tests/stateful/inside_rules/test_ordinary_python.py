@@ -23,9 +23,9 @@ pytestmark = [
 @pytest.fixture
 def machine_with(base, monkeypatch):
     """Return a function that makes a machine whose procedure calls ``steps(machine)``."""
-    monkeypatch.setattr("wavetank.stateful.execution.endless_loops.MAX_REPEATS", 20)
-    monkeypatch.setattr("wavetank.stateful.execution.endless_loops.MAX_READS", 200)
-    monkeypatch.setattr("wavetank.stateful.execution.endless_loops.MAX_BOUNDED_READS", 2000)
+    monkeypatch.setattr("wavetank.stateful.calls.endless_loops.MAX_REPEATS", 20)
+    monkeypatch.setattr("wavetank.stateful.calls.endless_loops.MAX_READS", 200)
+    monkeypatch.setattr("wavetank.stateful.calls.endless_loops.MAX_BOUNDED_READS", 2000)
 
     def make(steps, **options):
         class Shop(base):

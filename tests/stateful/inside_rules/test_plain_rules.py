@@ -145,7 +145,7 @@ def test_a_failure_that_needs_no_injection_names_none(shrinking):
 
 @pytest.mark.parametrize("mistake", ["assert", "error", "loop"])
 def test_a_failure_of_the_rule_itself_is_a_warning(shrinking, mistake, monkeypatch):
-    monkeypatch.setattr("wavetank.stateful.execution.endless_loops.MAX_REPEATS", 20)
+    monkeypatch.setattr("wavetank.stateful.calls.endless_loops.MAX_REPEATS", 20)
 
     class Shop(shrinking):
         @once

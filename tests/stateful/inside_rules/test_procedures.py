@@ -14,7 +14,7 @@ from tests.stateful.inside_rules.reports import line_of, section
 from wavetank import ControlPlaneConfig
 from wavetank.core.traces.trace_file import dump_trace, load_trace
 from wavetank.stateful import FullMachine, procedure
-from wavetank.stateful.execution.endless_loops import LoopDetector
+from wavetank.stateful.calls.endless_loops import LoopDetector
 from wavetank.stateful.options.rule_options import RuleOptions
 from wavetank.stateful.pass_warnings import NothingTested
 from wavetank.stateful.user_code.call_sites import CallName
@@ -271,7 +271,7 @@ def test_an_endless_wait_fails_with_its_cause(base):
 
 @slow
 def test_a_poll_of_a_host_says_why_it_is_not_ready(monkeypatch):
-    monkeypatch.setattr("wavetank.stateful.execution.endless_loops.MAX_REPEATS", 3)
+    monkeypatch.setattr("wavetank.stateful.calls.endless_loops.MAX_REPEATS", 3)
     monkeypatch.setattr("wavetank.stateful.traces.machine_traces.MAX_DIGESTED_ACTIONS", 3)
 
     class Poll(FullMachine):
@@ -389,7 +389,7 @@ def test_the_example_database_repeats_an_injection_without_a_search(base, monkey
 
     database = InMemoryExampleDatabase()
     first = counterexample(Shop, database=database)
-    monkeypatch.setattr("wavetank.stateful.phases.assumptions.search", None)
+    monkeypatch.setattr("wavetank.stateful.searches.timelines.search", None)
     assert counterexample(Shop, database=database).machine.calls == first.machine.calls
 
 
@@ -405,7 +405,7 @@ def test_workers_cover_the_same_places(base, monkeypatch):
 
     alone = run_test(Shop)
     monkeypatch.setenv("WAVETANK_JOBS", "2")
-    monkeypatch.setattr("wavetank.stateful.phases.parallel_timelines.SECONDS_BEFORE_WORKERS", 0)
+    monkeypatch.setattr("wavetank.stateful.searches.parallel_timelines.SECONDS_BEFORE_WORKERS", 0)
     assert re.search(r"; [\d,]+ with a second disturbance", alone)  # never "all"
     assert run_test(Shop) == alone
 

@@ -10,8 +10,8 @@ from wavetank import ControlPlaneConfig
 from wavetank.core.secrets.secret_texts import HIDDEN_IN_MESSAGES
 from wavetank.core.traces.places import Injection, Interruption, Place, When
 from wavetank.stateful import FullMachine, procedure, requests_succeed
-from wavetank.stateful.execution.call_records import CallRecord
-from wavetank.stateful.execution.scripts import RuleLog
+from wavetank.stateful.calls.call_records import CallRecord
+from wavetank.stateful.calls.rule_log import RuleLog
 from wavetank.stateful.traces.call_list import describe_calls
 from wavetank.stateful.user_code.call_sites import SourceLine
 

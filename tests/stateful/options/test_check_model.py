@@ -175,7 +175,7 @@ def test_counterexample_that_violates_a_built_in_invariant_has_a_warning(shop):
 
     machine = shop(user_operations=["delete_pod"], web_is_up=web_is_up)
     with pytest.MonkeyPatch.context() as patch:  # as in a pair, which checks only the claims
-        patch.setattr("wavetank.stateful.phases.run_start.for_search", lambda setup: setup)
+        patch.setattr("wavetank.stateful.run_start.for_search", lambda setup: setup)
         trace = counterexample(machine)
     (warning,) = (each.lines for each in trace.explanation if each.title == "Warning")
     assert trace.invariant == "web_is_up" and "fault of wavetank's model" in warning[0]

@@ -110,7 +110,7 @@ CONFIGS = """
 from wavetank import EtcdConfig, FullConfig, KubeConfig, RaftConfig
 from wavetank.model.etcd.config import OperatorConfig
 from wavetank.stateful import EtcdMachine, FullMachine
-from wavetank.stateful.phases import hypothesis_runs
+from wavetank.stateful.searches import random_runs as hypothesis_runs
 
 hypothesis_runs.SHORT_BATCHES = hypothesis_runs.LONG_BATCHES = (1,)  # these tests need no more
 

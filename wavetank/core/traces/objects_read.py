@@ -59,7 +59,12 @@ FAILED_CALLS = (
 )
 """Calls of a machine whose false result an assertion may test. They are recorded like queries."""
 
-_SIMULATOR_MODULES = ("wavetank.model.", "wavetank.core.runs.", "wavetank.stateful.execution.")
+_SIMULATOR_MODULES = (
+    "wavetank.model.",
+    "wavetank.core.runs.",
+    "wavetank.stateful.execution.",
+    "wavetank.stateful.calls.",
+)
 
 
 class Site(NamedTuple):

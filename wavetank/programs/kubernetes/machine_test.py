@@ -31,7 +31,10 @@ from wavetank.programs.kubernetes.releases import KubernetesRelease
 from wavetank.programs.kubernetes.turns import TurnBasedRealRun
 from wavetank.search.timelines.disturbances import disturbance_rules, possible_disturbances
 from wavetank.search.timelines.timeline import Disturbance, SchedulePoint, Timeline
-from wavetank.stateful.execution.scripts import InvalidScript, MachineFailure
+from wavetank.stateful.calls.failure_kinds import InvalidScript
+from wavetank.stateful.context.current_test import current_test
+from wavetank.stateful.context.machine_test import MachineTest
+from wavetank.stateful.execution.scripts import MachineFailure
 from wavetank.stateful.hypothesis_api.contexts import run_in_hypothesis_test
 from wavetank.stateful.machines import KubeMachine
 from wavetank.stateful.options.definitions import definitions_of
@@ -42,16 +45,14 @@ from wavetank.stateful.passes.statistics import (
     count_user_code,
     counting_totals,
 )
-from wavetank.stateful.phases.context import MachineTest
-from wavetank.stateful.phases.current_test import current_test
-from wavetank.stateful.phases.real_components import (
+from wavetank.stateful.searches.real_components import (
     checker_for_real_programs,
     manifests_digest,
     new_machine_instance,
     play_plan,
     replay_real_trace,
 )
-from wavetank.stateful.phases.timeline_target import MachineTimelineTarget
+from wavetank.stateful.searches.timeline_target import MachineTimelineTarget
 from wavetank.stateful.traces.machine_traces import (
     attach_trace,
     failure_evidence,

@@ -15,12 +15,13 @@ from wavetank.programs.kubernetes.component import CannotJudge
 from wavetank.programs.kubernetes.recovery import run_recovery_phase
 from wavetank.programs.kubernetes.reenactment import ControlRunMode, RealComponentReplay
 from wavetank.programs.kubernetes.turns import TurnBasedRealRun
+from wavetank.stateful.calls.failure_kinds import InvalidScript
 from wavetank.stateful.execution.direct_calls import repeat_call_if_enabled
-from wavetank.stateful.execution.scripts import InvalidScript, RuleInvocation
+from wavetank.stateful.execution.scripts import RuleInvocation
 from wavetank.stateful.execution.step_runners import UncachedStepRunner
 from wavetank.stateful.hypothesis_api.contexts import run_in_hypothesis_test
 from wavetank.stateful.options.machine_setup import MachineSetup
-from wavetank.stateful.phases.real_components import (
+from wavetank.stateful.searches.real_components import (
     new_machine_instance,
     recover_and_tear_down,
     run_and_capture_failure,

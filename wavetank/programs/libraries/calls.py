@@ -9,9 +9,9 @@ from math import inf
 from typing import Any, Generic, NoReturn, TypeVar
 
 from wavetank.core.traces.places import QUICK_FAILURE_SECONDS
+from wavetank.stateful.calls.call_records import CallRecord
+from wavetank.stateful.calls.concurrency.peers import Peer
 from wavetank.stateful.clients.network import Request, events_get_through, exchange
-from wavetank.stateful.execution.call_records import CallRecord
-from wavetank.stateful.execution.concurrency.peers import Peer
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.pass_warnings import NO_ACCEPTED_REQUEST, Unreached, note_gap
 from wavetank.stateful.runtime.callers import NotSimulated

@@ -22,7 +22,7 @@ from wavetank.programs.libraries.etcd_streams import serve_call
 from wavetank.programs.libraries.http_requests import read_request
 from wavetank.programs.serve.handler import IncomingRequest, ServerResponse
 from wavetank.programs.serve.wire import encode_chunk, encode_response, encode_stream_head
-from wavetank.stateful.execution.concurrency.peers import Peer
+from wavetank.stateful.calls.concurrency.peers import Peer
 from wavetank.stateful.execution.execution import Execution
 
 _METHODS = {

@@ -31,8 +31,8 @@ from wavetank.programs.libraries.etcd_json import (
     decode_request,
     encode_reply,
 )
+from wavetank.stateful.calls.concurrency.call_texts import describe_response
 from wavetank.stateful.clients.etcd_client import EtcdClient, EtcdError
-from wavetank.stateful.execution.concurrency.call_texts import describe_response
 from wavetank.stateful.guard.simulated_address import server_url
 
 VERSION = "3.5.1"

@@ -32,9 +32,9 @@ from wavetank.programs.libraries.etcd_service import (
     printable,
     status_of,
 )
+from wavetank.stateful.calls.concurrency.call_texts import describe_response
 from wavetank.stateful.clients import etcd_client
 from wavetank.stateful.clients.etcd_client import EtcdError, EtcdWatch
-from wavetank.stateful.execution.concurrency.call_texts import describe_response
 
 _Responses: TypeAlias = Outcome[list[WatchResponse] | Status]
 

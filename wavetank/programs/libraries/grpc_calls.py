@@ -16,9 +16,9 @@ from wavetank.programs.libraries.calls import Calls
 from wavetank.programs.libraries.etcd_json import Message
 from wavetank.programs.libraries.etcd_service import EtcdService, Status
 from wavetank.programs.libraries.etcd_streams import serve_call
-from wavetank.stateful.execution.concurrency.peers import Peer
+from wavetank.stateful.calls.concurrency.peers import Peer
+from wavetank.stateful.calls.user_clock import present_execution
 from wavetank.stateful.execution.execution import Execution
-from wavetank.stateful.execution.user_clock import present_execution
 from wavetank.stateful.guard.simulated_address import request_outside_procedure
 
 OK = Status("OK", "")

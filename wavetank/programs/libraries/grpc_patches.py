@@ -10,7 +10,7 @@ from importlib import import_module
 from typing import Any
 
 from wavetank.core.interception.patches import Patches
-from wavetank.stateful.execution.user_clock import present_execution
+from wavetank.stateful.calls.user_clock import present_execution
 from wavetank.stateful.guard.grpc_calls import CHANNEL_MODULES, addresses_in
 from wavetank.stateful.guard.simulated_address import is_server_address
 from wavetank.stateful.runtime.callers import NotSimulated, users_line

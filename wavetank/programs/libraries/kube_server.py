@@ -31,9 +31,9 @@ from wavetank.programs.serve.handler import (
     handle_request,
 )
 from wavetank.programs.serve.wire import encode_response
+from wavetank.stateful.calls.concurrency.peers import Peer
 from wavetank.stateful.clients.kubectl.requests import inform_admission
 from wavetank.stateful.clients.network import SLOW_FAILURE_SECONDS, events_get_through
-from wavetank.stateful.execution.concurrency.peers import Peer
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.pass_warnings import note_gap
 

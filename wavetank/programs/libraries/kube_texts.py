@@ -15,7 +15,7 @@ from wavetank.model.apiserver.options import parse_query
 from wavetank.model.apiserver.rbac import AccessAttributes
 from wavetank.model.apiserver.watching import WatchEvent
 from wavetank.programs.serve.handler import IncomingRequest, ServerResponse
-from wavetank.stateful.execution.concurrency.call_texts import MAX_LISTED
+from wavetank.stateful.calls.concurrency.call_texts import MAX_LISTED
 
 MAX_VALUE_LENGTH = 120
 

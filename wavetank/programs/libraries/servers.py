@@ -9,9 +9,9 @@ from typing import Any
 
 from wavetank.core.modules.extras import require_extra
 from wavetank.programs.libraries.grpc_patches import patch_grpc
-from wavetank.stateful.execution.concurrency.runtime import Runtime
+from wavetank.stateful.calls.concurrency.runtime import Runtime
+from wavetank.stateful.calls.user_clock import patches_of_test
 from wavetank.stateful.execution.execution import Execution
-from wavetank.stateful.execution.user_clock import patches_of_test
 from wavetank.stateful.guard.default_cluster import without_proxies
 from wavetank.stateful.guard.simulated_address import kubeconfig_file, server_port, server_url
 

@@ -3,7 +3,7 @@
 In a procedure with ``lost_replies``, the search loses one request or reply, or breaks one watch.
 While a client of ``concurrently`` is cut off, its requests and their replies wait for the network
 to return, or time out. A write that has timed out in either way may still arrive
-(``execution/late_writes.py``).
+(``calls/late_writes.py``).
 
 This module must stay outside ``execution/``, for the reason that ``runtime/rule_calls.py`` gives.
 """
@@ -27,7 +27,7 @@ from wavetank.core.traces.places import (
 )
 
 if TYPE_CHECKING:
-    from wavetank.stateful.execution.concurrency.client_log import Absence
+    from wavetank.stateful.calls.concurrency.client_log import Absence
     from wavetank.stateful.execution.execution import Execution
 
 T = TypeVar("T")

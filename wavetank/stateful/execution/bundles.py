@@ -11,7 +11,8 @@ from typing import Any
 
 from hypothesis.stateful import Bundle, MultipleResults, RuleBasedStateMachine
 
-from wavetank.stateful.execution.scripts import CallNotEnabled, RuleInvocation
+from wavetank.stateful.calls.failure_kinds import CallNotEnabled
+from wavetank.stateful.execution.scripts import RuleInvocation
 from wavetank.stateful.hypothesis_api.draws import ResultId, plain_copy
 
 

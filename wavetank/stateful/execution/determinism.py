@@ -17,7 +17,8 @@ from hypothesis.errors import FailedHealthCheck
 from wavetank.core.errors import BadInput
 from wavetank.core.secrets.secret_texts import hide_in_message
 from wavetank.model.interface import Action
-from wavetank.stateful.execution.scripts import RuleInvocation, RuleLog
+from wavetank.stateful.calls.rule_log import RuleLog
+from wavetank.stateful.execution.scripts import RuleInvocation
 from wavetank.stateful.pass_warnings import Undecided
 from wavetank.stateful.user_code.call_sites import method_of
 

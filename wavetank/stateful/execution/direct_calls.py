@@ -7,14 +7,10 @@ from typing import TYPE_CHECKING, Any
 
 from hypothesis import strategies as st
 
+from wavetank.stateful.calls.failure_kinds import CallNotEnabled, InvalidScript
 from wavetank.stateful.conditions import holds
 from wavetank.stateful.execution.run_arguments import Argument
-from wavetank.stateful.execution.scripts import (
-    CallNotEnabled,
-    InvalidScript,
-    MachineScript,
-    RuleInvocation,
-)
+from wavetank.stateful.execution.scripts import MachineScript, RuleInvocation
 from wavetank.stateful.hypothesis_api.strategy_values import (
     example_records,
 )

@@ -11,7 +11,7 @@ from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.model.api.meta import KubeObject, key_of
 from wavetank.model.apiserver.requests import Response
 from wavetank.model.cluster.control_plane_health import is_outage_response
-from wavetank.stateful.execution.call_outcomes import KubectlCallStats
+from wavetank.stateful.calls.call_outcomes import KubectlCallStats
 from wavetank.stateful.execution.written_secrets import WrittenSecrets
 
 

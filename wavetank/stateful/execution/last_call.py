@@ -8,13 +8,11 @@ from typing import TYPE_CHECKING, Any
 from attrs import evolve
 
 from wavetank.search.reduction.reads import OutsideSlice
-from wavetank.stateful.execution.rule_places import PlaceList
+from wavetank.stateful.calls.failure_kinds import InvalidScript
+from wavetank.stateful.calls.rule_log import RuleLog
+from wavetank.stateful.calls.rule_places import PlaceList
 from wavetank.stateful.execution.script_replay import new_replay_machine, run_script_on_new_machine
-from wavetank.stateful.execution.scripts import (
-    InvalidScript,
-    MachineScript,
-    RuleLog,
-)
+from wavetank.stateful.execution.scripts import MachineScript
 from wavetank.stateful.hypothesis_api.overhead import reset_hypothesis_targets
 
 if TYPE_CHECKING:

@@ -9,8 +9,8 @@ from attrs import define
 from wavetank.model.interface import Action
 
 if TYPE_CHECKING:
+    from wavetank.stateful.context.case_failures import SearchFailure
     from wavetank.stateful.execution.rule_sequences import RuleSequence
-    from wavetank.stateful.phases.case_failures import SearchFailure
 
 
 @define

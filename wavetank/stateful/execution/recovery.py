@@ -19,17 +19,17 @@ from wavetank.invariants.kube.oracle.convergence import (
 )
 from wavetank.model.interface import Action
 from wavetank.search.assumptions.assumptions import Assumptions
+from wavetank.stateful.calls.rule_run import RuleRun
 from wavetank.stateful.execution.application_recovery import (
     check_recovered,
     drop_added_checks,
     play_out_recovery,
 )
 from wavetank.stateful.execution.execution import Execution
-from wavetank.stateful.execution.rule_run import RuleRun
-from wavetank.stateful.execution.run_status import RunMode, RunPhase
 from wavetank.stateful.execution.scripts import EntryActionSpan
 from wavetank.stateful.options.definitions import MachineKind
 from wavetank.stateful.options.rule_options import RuleOptions
+from wavetank.stateful.runtime.run_status import RunMode, RunPhase
 
 DEFAULT_ROUNDS = 30
 """The rounds that ``converge`` takes at most, if containers start and stop at once."""

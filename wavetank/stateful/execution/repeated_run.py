@@ -21,10 +21,10 @@ from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
 from wavetank.stateful.claims.request_claims import RequestClaim, is_request_claim
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.execution.journal import Entry, Mark
-from wavetank.stateful.execution.run_status import RunMode
 from wavetank.stateful.execution.scripts import MachineScript
 from wavetank.stateful.options.assumed_times import assumed_times
 from wavetank.stateful.options.machine_setup import OtherCluster, setup_in
+from wavetank.stateful.runtime.run_status import RunMode
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine

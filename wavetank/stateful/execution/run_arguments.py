@@ -21,8 +21,9 @@ from hypothesis.stateful import Bundle, RuleBasedStateMachine
 
 from wavetank.core.secrets.secret_texts import original_among
 from wavetank.model.api.meta import ApiObject, key_of
+from wavetank.stateful.calls.failure_kinds import CallNotEnabled, InvalidScript
 from wavetank.stateful.execution.bundles import Bundles
-from wavetank.stateful.execution.scripts import CallNotEnabled, InvalidScript, RuleInvocation
+from wavetank.stateful.execution.scripts import RuleInvocation
 from wavetank.stateful.hypothesis_api.draws import (
     NO_VALUE,
     Draw,

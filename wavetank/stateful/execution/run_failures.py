@@ -14,12 +14,12 @@ from wavetank.stateful.claims.own_invariants import (
     invariant_that_raised,
 )
 from wavetank.stateful.execution.execution import Execution
-from wavetank.stateful.execution.run_status import RunPhase
 from wavetank.stateful.execution.scripts import MachineFailure, RuleInvocation
 from wavetank.stateful.execution.unsimulated_use import unsimulated_causes
 from wavetank.stateful.hypothesis_api.draws import describe_arguments
 from wavetank.stateful.pass_warnings import is_plain_test
 from wavetank.stateful.runtime.kubeconfig_errors import reject_kubeconfig_error
+from wavetank.stateful.runtime.run_status import RunPhase
 
 
 def end_timeline(execution: Execution[Any], error: BaseException | None) -> MachineFailure | None:

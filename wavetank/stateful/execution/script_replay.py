@@ -16,6 +16,7 @@ from wavetank.core.context_variables import setting
 from wavetank.core.errors import BadInput, errors_at
 from wavetank.model.interface import Action
 from wavetank.search.reduction.reads import OutsideSlice
+from wavetank.stateful.calls.failure_kinds import InvalidScript, is_test_failure
 from wavetank.stateful.execution.direct_calls import (
     call_without_hypothesis,
     missing_initializers,
@@ -24,20 +25,14 @@ from wavetank.stateful.execution.direct_calls import (
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.execution.recovery import end_run
 from wavetank.stateful.execution.run_failures import failure_from
-from wavetank.stateful.execution.scripts import (
-    InvalidScript,
-    MachineFailure,
-    MachineScript,
-    RuleInvocation,
-    is_test_failure,
-)
+from wavetank.stateful.execution.scripts import MachineFailure, MachineScript, RuleInvocation
 from wavetank.stateful.hypothesis_api.overhead import reset_hypothesis_targets
 from wavetank.stateful.options.definitions import MachineKind, definitions_of
 from wavetank.stateful.options.machine_options import MachineOptions, read_machine_options
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine
-    from wavetank.stateful.phases.shrinking import ShrinkSession
+    from wavetank.stateful.execution.shared_steps import SharedSteps
 
 M = TypeVar("M", bound="ModelMachine[Any]")
 
@@ -95,7 +90,7 @@ def new_template_machine(machine: type[M], options: MachineOptions | None = None
 def rerun_script(
     machine: ModelMachine[Any],
     script: MachineScript,
-    session: ShrinkSession | None = None,
+    session: SharedSteps | None = None,
     on_start: Callable[[ModelMachine[Any]], None] = lambda machine: None,
     *,
     plays_out: bool = False,

@@ -14,11 +14,11 @@ from wavetank.core.runs.fair_schedule import FairSchedule
 from wavetank.invariants.invariant import is_user_declared
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.interface import Action
-from wavetank.stateful.execution.run_status import RunPhase
 from wavetank.stateful.execution.shared_turns import SharedTurns
 from wavetank.stateful.execution.step_runners import RealProgramSchedule
 from wavetank.stateful.options.definitions import MachineKind
 from wavetank.stateful.pass_warnings import is_plain_test
+from wavetank.stateful.runtime.run_status import RunPhase
 from wavetank.stateful.runtime.seconds import rounded_up
 
 if TYPE_CHECKING:

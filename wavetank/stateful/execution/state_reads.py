@@ -12,7 +12,7 @@ from wavetank.invariants.query_hooks import Query, listen_to_users_queries, warn
 from wavetank.model.api.event import Event
 from wavetank.model.api.queries import ClusterQueries
 from wavetank.model.evolve import evolve
-from wavetank.stateful.execution.concurrency.call_texts import describe_query
+from wavetank.stateful.calls.concurrency.call_texts import describe_query
 from wavetank.stateful.execution.unsimulated_use import note_read
 from wavetank.stateful.options.named_parts import names_in_code
 from wavetank.stateful.user_code.call_sites import STATE_READ

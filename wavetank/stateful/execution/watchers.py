@@ -24,7 +24,7 @@ from wavetank.stateful.uses import Use, Uses
 
 if TYPE_CHECKING:
     from wavetank.model.cluster.cluster import ControlPlane
-    from wavetank.stateful.execution.rule_run import RuleRun
+    from wavetank.stateful.calls.rule_run import RuleRun
     from wavetank.stateful.options.machine_setup import MachineSetup
 
 

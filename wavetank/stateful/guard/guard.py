@@ -14,9 +14,8 @@ from wavetank.core.interception.host_names import LOOPBACK, format_address, norm
 from wavetank.core.interception.thread_state import real_thread_id
 from wavetank.core.modules.frames import package_of
 from wavetank.core.servers.real_programs import served_ports
-from wavetank.stateful.execution.concurrency.runtime import STRAY_REQUEST
-from wavetank.stateful.execution.run_status import RunPhase
-from wavetank.stateful.execution.user_clock import present_execution
+from wavetank.stateful.calls.concurrency.runtime import STRAY_REQUEST
+from wavetank.stateful.calls.user_clock import present_execution
 from wavetank.stateful.guard.addresses import find_address
 from wavetank.stateful.guard.default_cluster import as_users_default
 from wavetank.stateful.guard.refusal_text import at_present_line
@@ -27,6 +26,7 @@ from wavetank.stateful.guard.simulated_address import (
 )
 from wavetank.stateful.guard.user_clusters import UserClusters, is_served, present_environment
 from wavetank.stateful.runtime.callers import NotSimulated, is_called_by_user
+from wavetank.stateful.runtime.run_status import RunPhase
 from wavetank.stateful.uses import Use
 
 if TYPE_CHECKING:

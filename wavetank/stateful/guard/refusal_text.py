@@ -9,7 +9,7 @@ from types import FrameType
 
 from wavetank.core.interception.thread_state import real_thread_id
 from wavetank.core.modules.frames import package_of
-from wavetank.stateful.execution.user_clock import present_execution
+from wavetank.stateful.calls.user_clock import present_execution
 from wavetank.stateful.runtime.callers import users_line
 from wavetank.stateful.user_code.call_sites import SourceLine, is_users_file
 

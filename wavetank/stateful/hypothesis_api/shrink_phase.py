@@ -1,4 +1,4 @@
-"""Switches Hypothesis's shrink phase off, since ``phases/shrinking.py`` takes its place."""
+"""Switches Hypothesis's shrink phase off, since ``explanation/shrinking.py`` takes its place."""
 
 from __future__ import annotations
 

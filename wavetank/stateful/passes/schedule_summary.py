@@ -14,7 +14,7 @@ from wavetank.engine.inside_summary import Progress, describe_network
 from wavetank.invariants.plurals import format_count, join_first
 from wavetank.model.interface import Action
 from wavetank.search.timelines.inside_rules import kind_of
-from wavetank.stateful.execution.concurrency.client_log import ClientLog
+from wavetank.stateful.calls.concurrency.client_log import ClientLog
 from wavetank.stateful.execution.scripts import RuleInvocation
 from wavetank.stateful.hypothesis_api.draws import describe_argument, describe_arguments
 

@@ -10,9 +10,9 @@ from attrs import define, field
 
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.feasibility.z3_checks import Z3Check, collect_questions
+from wavetank.stateful.calls.call_outcomes import KubectlCallStats
 from wavetank.stateful.claims.request_claims import is_request_claim, services_of_claims
 from wavetank.stateful.claims.subjects import Selection
-from wavetank.stateful.execution.call_outcomes import KubectlCallStats
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.execution.scripts import RuleInvocation
 from wavetank.stateful.options.filters import QueryMatches, add_matches, collect_matches

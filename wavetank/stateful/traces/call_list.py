@@ -14,8 +14,8 @@ from wavetank.core.secrets.secret_texts import hide_in_message
 from wavetank.core.traces.places import Injection, Interruption, When
 from wavetank.invariants.plurals import format_count
 from wavetank.report.step_text import omit_rows, truncate_line
-from wavetank.stateful.execution.call_records import NOT_RETURNED, CallRecord
-from wavetank.stateful.execution.scripts import RuleLog
+from wavetank.stateful.calls.call_records import NOT_RETURNED, CallRecord
+from wavetank.stateful.calls.rule_log import RuleLog
 from wavetank.stateful.hypothesis_api.draws import describe_arguments
 from wavetank.stateful.traces.races import name_of_client
 from wavetank.stateful.user_code.call_sites import is_wait, method_of

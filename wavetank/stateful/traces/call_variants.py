@@ -10,10 +10,11 @@ from attrs import evolve, frozen
 from wavetank.core.traces.places import ABSENCE_EVENTS, Injection, Interruption, Place
 from wavetank.invariants.plurals import format_count
 from wavetank.model.grouping import group_by
-from wavetank.stateful.execution.concurrency.client_log import Absence, ClientLog
+from wavetank.stateful.calls.concurrency.client_log import Absence, ClientLog
+from wavetank.stateful.calls.rule_log import RuleLog
 from wavetank.stateful.execution.last_call import log_of_last_call
 from wavetank.stateful.execution.script_replay import rerun_script
-from wavetank.stateful.execution.scripts import MachineFailure, MachineScript, RuleLog
+from wavetank.stateful.execution.scripts import MachineFailure, MachineScript
 from wavetank.stateful.traces.interruptions import (
     interruptions_at,
     shorter_lengths,

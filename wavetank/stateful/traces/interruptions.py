@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from attrs import evolve
 
 from wavetank.core.traces.places import QUICK_FAILURE_SECONDS, Injection, Interruption
-from wavetank.stateful.execution.concurrency.client_log import Absence, ClientLog, SwitchPoint
+from wavetank.stateful.calls.concurrency.client_log import Absence, ClientLog, SwitchPoint
 
 MAX_SHORTER_LENGTHS = 8
 

@@ -48,6 +48,8 @@ from wavetank.manifests.target_cluster import current_target_cluster
 from wavetank.report.explanation.failures import with_cause
 from wavetank.report.terminal import format_explanation
 from wavetank.search.assumptions.assumptions import Assumptions
+from wavetank.stateful.calls.failure_kinds import InvalidScript
+from wavetank.stateful.calls.rule_log import RuleLog
 from wavetank.stateful.claims.own_invariants import (
     deadline_key,
     failed_claim,
@@ -60,13 +62,7 @@ from wavetank.stateful.execution.script_replay import (
     new_machine_from,
     run_script_on_new_machine,
 )
-from wavetank.stateful.execution.scripts import (
-    EntryActionSpan,
-    InvalidScript,
-    MachineFailure,
-    RuleInvocation,
-    RuleLog,
-)
+from wavetank.stateful.execution.scripts import EntryActionSpan, MachineFailure, RuleInvocation
 from wavetank.stateful.hypothesis_api.draws import describe_arguments
 from wavetank.stateful.options.accepted_findings import ACCEPT_TITLE, describe_how_to_accept
 from wavetank.stateful.options.definitions import definitions_of

@@ -13,14 +13,11 @@ from traceback import walk_tb
 from wavetank.core.errors import InternalError
 from wavetank.core.runs.fair_loops import is_fault
 from wavetank.model.interface import Action
+from wavetank.stateful.calls.failure_kinds import InvalidScript
+from wavetank.stateful.calls.rule_log import RuleLog
 from wavetank.stateful.claims.own_invariants import original_error
 from wavetank.stateful.execution.script_replay import new_machine_from, run_script_on_new_machine
-from wavetank.stateful.execution.scripts import (
-    InvalidScript,
-    MachineFailure,
-    RuleInvocation,
-    RuleLog,
-)
+from wavetank.stateful.execution.scripts import MachineFailure, RuleInvocation
 from wavetank.stateful.options.definitions import definitions_of
 from wavetank.stateful.pass_warnings import is_plain_test
 

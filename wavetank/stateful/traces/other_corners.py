@@ -20,11 +20,12 @@ from wavetank.search.assumptions.assumptions import (
     AssumptionSpace,
 )
 from wavetank.search.assumptions.corners import MAX_CORNERS, further_corners
+from wavetank.stateful.calls.failure_kinds import InvalidScript
 from wavetank.stateful.execution.script_replay import (
     new_machine_from,
     run_script_on_new_machine,
 )
-from wavetank.stateful.execution.scripts import InvalidScript, MachineFailure, MachineScript
+from wavetank.stateful.execution.scripts import MachineFailure, MachineScript
 from wavetank.stateful.options.assumptions import has_claims_to_vary
 
 if TYPE_CHECKING:

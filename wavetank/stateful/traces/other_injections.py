@@ -26,11 +26,12 @@ from wavetank.core.traces.places import (
     Interruption,
 )
 from wavetank.invariants.plurals import format_count
+from wavetank.stateful.calls.rule_log import RuleLog
 from wavetank.stateful.execution.script_replay import (
     run_script_on_new_machine,
     script_replay_context,
 )
-from wavetank.stateful.execution.scripts import MachineScript, RuleInvocation, RuleLog
+from wavetank.stateful.execution.scripts import MachineScript, RuleInvocation
 from wavetank.stateful.traces.call_variants import (
     CallVariants,
     InjectionSearch,

@@ -20,8 +20,9 @@ from wavetank.core.runs.fair_loops import is_fault
 from wavetank.core.traces.places import ABSENCE_EVENTS, SCHEDULE_EVENTS, Injection, Interruption
 from wavetank.core.traces.trace import Trace
 from wavetank.model.interface import Action, Model
+from wavetank.stateful.calls.rule_log import RuleLog
 from wavetank.stateful.execution.script_replay import new_machine_from
-from wavetank.stateful.execution.scripts import MachineScript, RuleInvocation, RuleLog
+from wavetank.stateful.execution.scripts import MachineScript, RuleInvocation
 from wavetank.stateful.options.definitions import definitions_of
 from wavetank.stateful.traces.call_variants import (
     CallVariants,

@@ -38,16 +38,12 @@ from wavetank.model.interface import Action
 from wavetank.search.reduction.slicing import MAX_UNSLICED_NODES
 from wavetank.search.timelines.disturbances import disturbance_rules, possible_disturbances
 from wavetank.search.timelines.symmetry import without_symmetric_targets
+from wavetank.stateful.calls.failure_kinds import InvalidScript
 from wavetank.stateful.execution.claim_state import ClaimState
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.execution.random_steps import last_schedulable_node
 from wavetank.stateful.execution.script_replay import new_machine_from, run_script_on_new_machine
-from wavetank.stateful.execution.scripts import (
-    InvalidScript,
-    MachineFailure,
-    MachineScript,
-    RuleInvocation,
-)
+from wavetank.stateful.execution.scripts import MachineFailure, MachineScript, RuleInvocation
 from wavetank.stateful.hypothesis_api.draws import Draw, DrawnValues, describe_argument
 from wavetank.stateful.hypothesis_api.strategy_values import example_records
 from wavetank.stateful.options.definitions import MachineKind, definitions_of

@@ -14,9 +14,9 @@ from wavetank.core.traces.places import (
     format_seconds,
 )
 from wavetank.report.step_text import truncate_line
-from wavetank.stateful.execution.call_records import CallRecord
-from wavetank.stateful.execution.concurrency.client_log import Absence
-from wavetank.stateful.execution.scripts import RuleLog
+from wavetank.stateful.calls.call_records import CallRecord
+from wavetank.stateful.calls.concurrency.client_log import Absence
+from wavetank.stateful.calls.rule_log import RuleLog
 
 _FENCING = (
     "a paused client cannot know that its lease has ended; fence its writes, so that they succeed "

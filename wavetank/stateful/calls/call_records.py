@@ -1,0 +1,167 @@
+"""The record of each call that a procedure makes."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from attrs import define, field, fields, has
+
+from wavetank.core.traces.places import Injection, Interruption
+from wavetank.model.apiserver.requests import Response
+from wavetank.stateful.calls.concurrency.call_texts import describe_response
+from wavetank.stateful.user_code.call_sites import STATE_READ, CallSite, SourceLine, method_of
+
+NOT_RETURNED = "did not return"
+NOTHING_TO_CHANGE = "False (nothing to change)"
+
+_NAMING_KEYWORDS = ("host", "node", "name", "namespace", "zone")
+"""The text of any other keyword argument may be a credential."""
+
+
+@define
+class CallRecord:
+    """One call, with its ``name`` and ``site``.
+
+    - ``second``: when it began, counted from the start of the procedure.
+    - ``steps``: the number of the run's actions by then.
+    - ``result``: what it returned or raised, or "" for None.
+    - ``error``: the error that it reported, or "".
+    - ``injected``: what the search injected before, during and after it.
+    - ``arguments``: the objects, numbers and names that ``name`` lacks, such as ``endpoint=3``.
+    - ``values``: all its strings and numbers. They may be credentials, so no report shows them.
+    - ``stack``: its site, with the lines of all helpers in between.
+    - ``client``, ``function``: the number of the client that made it or 0, and its function.
+    - ``is_background``: that is a background function.
+    - ``contents``: a client's transaction or patch, which takes the place of the arguments.
+    - ``endpoint``: the member of etcd that the caller has chosen, or None.
+    - ``answered``: if others ran before it had its result, the number of records and the second.
+    - ``interrupted``: if it only marks an interruption, the call before or after which that fell.
+    """
+
+    name: str
+    site: CallSite
+    second: float
+    steps: int
+    result: str = NOT_RETURNED
+    error: str = ""
+    injected: list[Injection] = field(factory=list)
+    arguments: tuple[str, ...] = ()
+    values: tuple[str | int, ...] = field(default=(), repr=False)
+    stack: tuple[SourceLine, ...] = ()
+    client: int = 0
+    function: str = ""
+    is_background: bool = False
+    contents: str = ""
+    endpoint: int | None = None
+    answered: tuple[int, float] | None = None
+    interrupted: CallRecord | None = None
+
+    def __str__(self) -> str:
+        if self.contents:
+            is_read = self.name == STATE_READ
+            method = method_of(self.name)
+            return f"{method}.{self.contents}" if is_read else f"{method}({self.contents})"
+        if not self.arguments:
+            return self.name
+        separator = "" if self.name.endswith("()") else ", "
+        return f"{self.name.removesuffix(')')}{separator}{', '.join(self.arguments)})"
+
+    @property
+    def client_name(self) -> str:
+        """A text such as ``client 1``."""
+        return f"client {self.client}" if self.client else "the procedure"
+
+    @property
+    def is_interruption(self) -> bool:
+        """Whether it is no call."""
+        return self.interrupted is not None
+
+    def describe_interruption(self) -> str:
+        """Return a sentence such as ``client 1 is overtaken before etcd.put on line 12``."""
+        injection = self.injected[0]
+        event = injection.describe_event(self.client_name)
+        if injection.event is Interruption.TURN:
+            return event
+        moment = f"{injection.describe_moment()} {self.method_and_line()}"
+        return f"{event} {moment}{injection.describe_length()}"
+
+    def method_and_line(self) -> str:
+        """Return a text such as ``etcd.put on line 12``."""
+        return f"{method_of(str(self.interrupted or self))} on line {self.site[-1].number}"
+
+    def note_arguments(self, values: Sequence[Any], keywords: Mapping[str, object]) -> None:
+        """Record the arguments, and which of them a report may show."""
+        self.values = tuple(e for e in (*values, *keywords.values()) if isinstance(e, str | int))
+        objects = tuple(
+            f"<{e.kind} {e.metadata.name}>"
+            for e in values
+            if hasattr(e, "metadata") and hasattr(e, "kind")
+        )
+        self.arguments = objects + tuple(
+            f"{name}={value!r}"
+            for name, value in keywords.items()
+            if isinstance(value, int | float)
+            or (isinstance(value, str) and name in _NAMING_KEYWORDS)
+        )
+
+    def note_start(self, second: float, steps: int) -> None:
+        """Record that it begins only now, after a delay or an interruption."""
+        self.second = second
+        self.steps = steps
+
+    def note_contents(self, contents: str) -> None:
+        """Record what a client has sent."""
+        self.contents = contents or self.contents
+
+    def note_endpoint(self, member: int | None) -> None:
+        """Record the member to which the call goes."""
+        self.endpoint = member
+
+    @property
+    def shows_arguments(self) -> bool:
+        """Whether it has strings or numbers as arguments, and its text has them all."""
+        return bool(self.values) and all(repr(each) in str(self) for each in self.values)
+
+    def note_answer(self, records: int, second: float) -> None:
+        """Record when a call that has waited gets its result."""
+        self.answered = records, second
+
+    def note_query(self, query: str, result: str) -> None:
+        """Record what a client has asked of the state that it has read."""
+        self.result = f"{self.result}; {query} -> {result}" if self.contents else result
+        self.contents = self.contents or query
+
+    def note_result(
+        self, result: object, kubectl_error: Response | None, *, is_short: bool = False
+    ) -> None:
+        """Record what the call returns. A result of ``kubectl`` does not hold its own error.
+
+        A race has many calls, so the text of a response of etcd then ``is_short``.
+        """
+        error = getattr(result, "error", "")
+        is_response = getattr(result, "code", None) is not None
+        if (is_response or hasattr(result, "reason")) and not result:
+            error = error or repr(result)
+        is_bare_refusal = self.name.startswith("kubectl.") and result in (False, "")
+        if is_bare_refusal and kubectl_error is not None:
+            status = f"{kubectl_error.code or ''} {kubectl_error.reason}".strip()
+            error = ": ".join(filter(None, (status, kubectl_error.message)))
+        self.error = error
+        if error:
+            self.result = f"failed: {error}"
+        elif is_bare_refusal:
+            self.result = NOTHING_TO_CHANGE
+        else:
+            self.result = describe_response(result) if is_short else ""
+            self.result = self.result or _describe(result)
+
+
+def _describe(result: object) -> str:
+    if isinstance(result, str) and "\n" in result:
+        return "a table"
+    cls = type(result)
+    if has(cls) and hasattr(result, "error"):
+        given = (each.name for each in fields(cls) if getattr(result, each.name) != each.default)
+        return ", ".join(("ok", *(f"{name}={getattr(result, name)!r}" for name in given)))
+    return "" if result is None else repr(result)

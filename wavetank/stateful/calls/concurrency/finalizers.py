@@ -1,0 +1,55 @@
+"""Silences the finalizers of a simulated process that has ended, such as one that frees a lock.
+
+A process that is killed runs none. Here they run late, and fail to reach their server.
+"""
+
+from __future__ import annotations
+
+import gc
+import sys
+
+from wavetank.core.interception.patches import Patches
+from wavetank.stateful.calls.unwinding import Unwind
+from wavetank.stateful.runtime.callers import NotSimulated
+
+RUNS_PER_COLLECTION = 20
+"""The runs after which the next older generation is collected too. The last one survives that."""
+
+
+class _LateFinalizerFilter:
+    """An ``unraisablehook`` that drops the errors of refused calls and connections."""
+
+    def __init__(self) -> None:
+        self._outer = sys.unraisablehook
+
+    def __call__(self, ignored: sys.UnraisableHookArgs) -> None:
+        error = ignored.exc_value
+        if not isinstance(error, Exception | Unwind):  # such as Ctrl-C
+            error = None
+        while error and not isinstance(error, Unwind | NotSimulated | ConnectionRefusedError):
+            error = error.__context__
+        if error is None:
+            self._outer(ignored)
+
+
+def silence_late_finalizers(patches_of_test: Patches) -> None:
+    """Do so until the test ends, and run the remaining ones then."""
+    if not isinstance(sys.unraisablehook, _LateFinalizerFilter):
+        patches_of_test.set(sys, unraisablehook=_LateFinalizerFilter())
+        patches_of_test.callback(gc.collect)
+
+
+def finalize_young_objects() -> None:
+    """Collect the garbage that has arisen since the last collection, and ignore all errors.
+
+    That postpones Python's own collection, so it must also free the earlier runs now and then.
+    """
+    outer = sys.unraisablehook
+
+    def pass_on_interrupts(ignored: sys.UnraisableHookArgs) -> None:
+        if not isinstance(ignored.exc_value, Exception | Unwind):
+            outer(ignored)
+
+    with Patches() as patches:
+        patches.set(sys, unraisablehook=pass_on_interrupts)
+        gc.collect(1 if gc.get_count()[1] >= RUNS_PER_COLLECTION else 0)

@@ -1,0 +1,49 @@
+"""Decides which task continues the work of another, and for which client a shared thread works.
+
+A client is a process. Its threads and connections wake each other, and until all of them wait, that
+is still the client's turn: the search has no choice there.
+
+Clients share their modules, and so a thread that a library keeps in a pool. Such a thread works for
+the client that has woken it last.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+
+from wavetank.stateful.calls.concurrency.tasks import Task, TaskKind
+
+
+def wake_blocked(waker: Task, tasks: Iterable[Task]) -> list[Task]:
+    """Evaluate the conditions that only a task can make true. Return the tasks that have woken."""
+    woken = []
+    for task in tasks:
+        wait = task.wait
+        if wait is None or not wait.is_local:
+            continue
+        was_met = wait.is_met
+        if wait.evaluate() and not was_met:
+            woken.append(task)
+            is_moved = task.client != waker.client
+            if (is_moved or waker.kind is not TaskKind.CONNECTION) and task.is_librarys_thread:
+                task.work_for(waker)
+    return woken
+
+
+def has_busy_threads(tasks: Sequence[Task], client: int, now: float) -> bool:
+    """Return whether a client has non-daemon threads, other than the idle workers of a pool."""
+    own = [each for each in tasks if each.client == client]
+    busy = [each.principal for each in own if each.is_due(now)]
+    return any(
+        each in busy or not each.is_librarys_thread
+        for each in own
+        if each.kind is TaskKind.THREAD and each.thread and not each.thread.thread.daemon
+    )
+
+
+def successor_of(task: Task, ready: Sequence[Task]) -> Task | None:
+    """Return the task of the same client that goes on once ``task`` has blocked or ended."""
+    own = [each for each in ready if each.client == task.client and not each.is_overtaken]
+    connections = [each for each in own if each.sender is task]
+    senders = [each for each in own if each is task.sender]
+    return next(iter((*connections, *senders, *own)), None)

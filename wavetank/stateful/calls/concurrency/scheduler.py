@@ -1,0 +1,724 @@
+"""Runs the tasks of one run of a procedure, one at a time: clients, threads and connections.
+
+A task runs until it waits or returns, and then the first one in the queue that can, unless a *turn*
+of another is planned. Time passes only while none can. An *interruption* falls at a *switch point*,
+just before or after a call, a read or a wait. A *switch* lets all other tasks go first, and a
+*pause* also holds the whole client back while time passes. A client that is *cut off* goes on, but
+its requests are held up (``clients/network.py``). The number of interruptions bounds the search,
+and turns are free, as in context bounding (Musuvathi and Qadeer, PLDI 2007).
+
+The procedure is a task too. It has no greenlet of its own, and runs the others while it waits.
+"""
+
+from __future__ import annotations
+
+import sys
+import threading
+from asyncio import CancelledError
+from collections import Counter
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import ExitStack, contextmanager, nullcontext
+from math import inf
+from traceback import walk_stack
+from types import FrameType
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from wavetank.core.interception.thread_state import ThreadState
+from wavetank.core.modules.frames import package_of
+from wavetank.core.traces.places import Injection, Interruption, Place, When
+from wavetank.model.evolve import evolve
+from wavetank.stateful.calls.call_records import CallRecord
+from wavetank.stateful.calls.concurrency.blocking import BlockingGuard
+from wavetank.stateful.calls.concurrency.client_log import Choice, ClientLog, SwitchPoint
+from wavetank.stateful.calls.concurrency.hand_overs import (
+    has_busy_threads,
+    successor_of,
+    wake_blocked,
+)
+from wavetank.stateful.calls.concurrency.leases import live_leases
+from wavetank.stateful.calls.concurrency.origins import Origin
+from wavetank.stateful.calls.concurrency.pauses import Pauses
+from wavetank.stateful.calls.concurrency.stalls import (
+    MAX_QUIET_SECONDS,
+    SpinDetector,
+    StallDetector,
+    clients_among,
+    deadlock_error,
+)
+from wavetank.stateful.calls.concurrency.tasks import Task, TaskKind, Wait, counters_in
+from wavetank.stateful.calls.failure_kinds import is_test_failure
+from wavetank.stateful.calls.unwinding import Unwind
+from wavetank.stateful.user_code.call_sites import STATE_READ, SourceLine, method_of
+
+if TYPE_CHECKING:
+    from wavetank.stateful.calls.concurrency.runtime import Runtime
+    from wavetank.stateful.calls.rule_run import RuleRun
+    from wavetank.stateful.execution.execution import Execution
+
+MAX_POLLED_SECONDS = 600
+"""For this long, a condition of the user's is evaluated each second, and not only after steps."""
+
+TIMEOUT_DELAY = 2**-10
+"""A timeout that has expired in a pause fires this long after it, if the response has not come."""
+
+_CONSEQUENCES = (Exception, BaseExceptionGroup, Unwind, CancelledError)
+"""What a task may raise because it is being ended."""
+
+_RENEWAL = "etcd.lease_keep_alive"
+
+
+class ClientOptions(NamedTuple):
+    """How ``concurrently`` was called.
+
+    - ``pause``: the longest pause, or None for the default.
+    - ``uses_results``: the procedure can tell which of two equal functions has returned what.
+    - ``cut_off``: the longest time for which a client is cut off.
+    - ``stop_after``: the time after which the clients are ended.
+    """
+
+    pause: float | None = 0
+    uses_results: bool = True
+    cut_off: float = 0
+    stop_after: float | None = None
+
+
+class BackgroundTask:
+    """A function that a client has started with ``in_background``."""
+
+    def __init__(self, cancel: Callable[[], None]) -> None:
+        self._cancel = cancel
+
+    def cancel(self) -> None:
+        """End the function, unless it has ended. Its ``finally`` blocks can call, but not wait."""
+        __tracebackhide__ = True
+        self._cancel()
+
+
+class Scheduler:
+    """``running`` is the task whose turn it is. It is None between turns, and in the procedure.
+
+    - ``is_abandoned``: the remaining tasks are being unwound, and can make no call.
+    - ``is_scheduling``: the procedure waits for the others.
+    - ``runs_clients``: it does so in ``concurrently``.
+    """
+
+    def __init__(
+        self, execution: Execution[Any], rule_run: RuleRun, runtime: Runtime, runner: FrameType
+    ) -> None:
+        self._execution = execution
+        self._rule_run = rule_run
+        self._runtime = runtime
+        self._log = rule_run.log.clients or ClientLog()
+        self._options = ClientOptions()
+        self._stop_at = inf
+        line = (SourceLine(runner.f_code.co_filename, runner.f_lineno),)
+        kind = TaskKind.PROCEDURE
+        self._procedure = Task(kind, kind.value, 0, lambda: None, Origin(line, line, ""))
+        self._procedure.stand_for_caller(runner)
+        self._queue: list[Task] = []
+        self._dormant: list[Task] = []
+        self._successor: Task | None = None
+        self._looking: Task | None = None
+        self._switched_from: Task | None = None
+        self._calls: dict[Task, CallRecord] = {}
+        self._numbers = runtime.numbers
+        self._call_numbers: Counter[Task] = Counter()
+        self._spins = SpinDetector(rule_run.began)
+        self._stalls = StallDetector(execution.time.now)
+        self.pauses = Pauses(execution, self._log, 0)
+        self.running: Task | None = None
+        self.is_abandoned = False
+        self.is_scheduling = False
+        self.runs_clients = False
+        self._guard = runtime.enter_context(ExitStack())  # even an interrupt leaves no timer
+        guard = BlockingGuard(self._position_in_own_code, rule_run.stop)
+        self._guard.enter_context(guard.watching())
+
+    @property
+    def present(self) -> Task:
+        """The running task, or the procedure."""
+        return self.running or self._procedure
+
+    @property
+    def is_busy(self) -> bool:
+        """Whether the code that runs is not the procedure's own."""
+        return self.is_scheduling or self.running is not None
+
+    @property
+    def takes_waits(self) -> bool:
+        """Whether the caller is a task that must let others run while it waits."""
+        return self.running is not None or (bool(self._queue) and not self.is_scheduling)
+
+    def run(
+        self, functions: Sequence[Callable[[], object]], options: ClientOptions
+    ) -> list[object]:
+        """Return the results of the functions. The first exception of any task is raised here."""
+        __tracebackhide__ = True
+        time = self._execution.time
+        began = time.now
+        self._show_log()
+        self._log.pause_limits.add(options.pause)
+        self._options = options
+        self._stop_at = inf if options.stop_after is None else began + options.stop_after
+        self.pauses = Pauses(self._execution, self._log, options.pause)
+        self._stalls.note_progress(began)
+        clients = [self._add_client(each) for each in functions]
+        self.runs_clients = True
+        try:
+            with self._scheduling():
+                while any(each in self._queue for each in clients) and (task := self._next()):
+                    self._take_turn(task)
+        finally:
+            self.pauses.end_all()
+            self._abandon(lambda task: task.client != 0 and not task.is_shared)
+            self.runs_clients = False
+            self._options = ClientOptions()
+            self._stop_at = inf
+        self._log.note_duration(time.now - began)
+        return [each.result for each in clients]
+
+    def _show_log(self) -> None:
+        """From now on, the run has several tasks that can race."""
+        self._rule_run.log.clients = self._log
+
+    def _add_client(self, function: Callable[[], object]) -> Task:
+        number = self._log.add_client()
+        lines = self._rule_run.log.records[-1].stack
+        thread = ThreadState(self._runtime.thread_states)
+        origin = Origin(lines, lines, "")
+        task = Task(TaskKind.CLIENT, f"client {number}", number, function, origin, thread)
+        self._queue.append(task)
+        return task
+
+    @contextmanager
+    def _scheduling(self) -> Iterator[None]:
+        raft = self._execution.time.raft_schedule
+        self.is_scheduling = True
+        try:
+            with raft.skipping_idle_ticks() if raft else nullcontext():
+                yield
+        finally:
+            self.is_scheduling = False
+
+    def _run_others(self, wait: Wait | None) -> None:
+        """Suspend the procedure. A library around its wait must not catch the others' errors."""
+        __tracebackhide__ = True
+        procedure = self._procedure
+        procedure.wait = wait
+        if procedure not in self._queue:
+            self._queue.append(procedure)
+        try:
+            with self._scheduling():
+                self._note_end_of_turn(procedure)
+                while (task := self._next()) is not procedure:
+                    assert task is not None
+                    self._take_turn(task)
+        except BaseException as error:
+            if isinstance(error, Unwind):
+                raise
+            self._rule_run.stop(error)
+        finally:
+            procedure.note_resumed()
+            self._queue.remove(procedure)
+
+    def _take_turn(self, task: Task) -> None:
+        __tracebackhide__ = True
+        try:
+            self._resume(task)
+        except _CONSEQUENCES:  # a task group wraps the exception that ends the rule
+            self._rule_run.raise_if_stopped()
+            raise
+        self._rule_run.raise_if_stopped()
+        self._note_end_of_turn(task)
+        checks = self._execution.checks
+        if self._successor not in (None, task) and (task.sender or task.is_librarys_thread):
+            checks.note_user_code()  # the client has yet to see the response
+        elif not checks.is_paused or checks.awaits_only_calls:
+            self._execution.check_external_steps()
+
+    def _note_end_of_turn(self, task: Task) -> None:
+        __tracebackhide__ = True
+        self._stalls.note_turn(task)
+        self._wake_blocked(task)
+        self._end_finished_clients()
+        is_blocked = task.has_ended or (task.wait is not None and task.wait.is_local)
+        hands_over = task.kind is TaskKind.CONNECTION or (
+            is_blocked and task.kind is not TaskKind.BACKGROUND
+        )
+        if hands_over and self._successor is None and not task.is_overtaken:
+            others = [each for each in self._ready() if each is not task]
+            self._successor = successor_of(task, others)
+
+    def _wake_blocked(self, waker: Task) -> None:
+        for task in wake_blocked(waker, (*self._queue, *self._dormant)):
+            if task in self._dormant:
+                self._dormant.remove(task)
+                self._queue.append(task)
+
+    def _end_finished_clients(self) -> None:
+        """Like a process, a client that has returned lasts as long as its non-daemon threads."""
+        __tracebackhide__ = True
+        for client in [e for e in self._queue if e.kind is TaskKind.CLIENT and e.has_ended]:
+            if not self._has_busy_threads(client.client):
+                self._queue.remove(client)
+                self._stalls.note_progress(self._execution.time.now)
+                self._end_tasks_of(client.client)
+
+    def _has_busy_threads(self, client: int) -> bool:
+        return has_busy_threads(self._queue, client, self._execution.time.now)
+
+    def _end_tasks_of(self, client: int) -> None:
+        """A library's idle thread may be in a module's pool, which the next client uses too."""
+        __tracebackhide__ = True
+        while tasks := [e for e in self._queue if e.client == client and not e.is_shared]:
+            task = min(tasks, key=lambda each: each.kind is not TaskKind.CONNECTION)
+            wait = task.wait
+            if wait and wait.is_local and not wait.evaluate() and task.is_librarys_thread:
+                self._queue.remove(task)
+                self._dormant.append(task)
+            else:
+                self._end(task)
+
+    def wait_for_threads(self) -> None:
+        """Let the procedure, which has returned, outlast its own non-daemon threads."""
+        __tracebackhide__ = True
+        while self._has_busy_threads(0):
+            self._suspend(Wait(inf, lambda: not self._has_busy_threads(0), is_local=True))
+
+    def _resume(self, task: Task) -> None:
+        __tracebackhide__ = True
+        outer = self.running
+        self.running = task
+        try:
+            with self._handing_over():
+                task.resume()
+        finally:
+            self.running = outer
+            if task.has_ended and task.is_background:
+                self._queue.remove(task)
+
+    def _end(self, task: Task) -> None:
+        __tracebackhide__ = True
+        if task.has_ended or task.is_ending:
+            return
+        task.begin_ending()
+        if task is self.running:
+            task.unwind(sys._getframe())
+        self._resume(task)
+
+    def close(self) -> None:
+        """End all tasks, since the procedure has ended."""
+        self._queue += self._dormant
+        with self._guard:
+            self._guard.callback(self._abandon, lambda task: True)  # those left by an interrupt
+            self._abandon(lambda task: True)
+
+    def _abandon(self, is_chosen: Callable[[Task], bool]) -> None:
+        """End these tasks, as if their processes were killed. Ignore what they raise."""
+        self.is_abandoned = True
+        try:
+            while task := next(filter(is_chosen, self._queue), None):
+                self._end_silently(task)
+        finally:
+            self.is_abandoned = False
+
+    def _end_silently(self, task: Task) -> None:
+        try:
+            self._end(task)
+        except BaseException as error:
+            if not isinstance(error, _CONSEQUENCES) and not is_test_failure(error):
+                raise
+        finally:
+            if task in self._queue:
+                self._queue.remove(task)
+
+    @contextmanager
+    def _handing_over(self) -> Iterator[None]:
+        """Keep the state of the caller's present call from the tasks that run in the block."""
+        with self._rule_run.outside_call(), self._execution.kubectl.for_other_client():
+            yield
+
+    def _position_in_own_code(self) -> int | None:
+        """The procedure may block in real time, unless that holds up its threads."""
+        has_threads = any(each.kind is TaskKind.THREAD for each in self._queue)
+        is_watched = self.running is not None or (has_threads and not _is_in_subprocess())
+        is_own = is_watched and self.present.is_current and self._rule_run.is_in_own_code
+        log = self._rule_run.log
+        return len(log.records) + log.library_work if is_own else None
+
+    # Who runs next.
+
+    def _next(self) -> Task | None:
+        """Return the task whose turn it is, or None at ``stop_after``. Let time pass until then."""
+        __tracebackhide__ = True
+        time = self._execution.time
+        successor = self._successor
+        self._successor = None
+        while time.now < self._stop_at:
+            for client in self.pauses.end_due():
+                self._defer_timeouts(client, 0)
+                self._spins.note_pause(client, time.now)
+            is_handed_over = successor is not None and successor is not self._looking
+            if self._conditions() and not is_handed_over:
+                time.step_until(self._have_all_woken, time.now)
+            if ready := self._ready():
+                if successor in ready:
+                    self._switched_from = None
+                    return successor
+                return self._choose(ready)
+            self._let_time_pass()
+        return None
+
+    def _let_time_pass(self) -> None:
+        """Take steps until a task can go on. End a run in which no client would ever finish."""
+        __tracebackhide__ = True
+        workers = self._runtime.real_workers
+        if workers.answer_in_time(self._unpaused(), self._wake_from_outside):
+            return
+        time = self._execution.time
+        stop = self._next_stop()
+        clients = clients_among(self._queue)
+        if self._is_open_ended() and self._stalls.is_blocked_forever(clients, time.now):
+            raise deadlock_error(self._queue, self._runtime.stale_variables)
+        if stop < inf:
+            time.step_until(self._has_one_woken, stop)
+            return
+        limit = time.now + MAX_QUIET_SECONDS + self._longest_lease()
+        has_woken = self._conditions() and time.step_until(self._has_one_woken, limit)
+        if not (has_woken or workers.answer(self._wake_from_outside)):
+            raise deadlock_error(self._queue, self._runtime.stale_variables)
+
+    def _longest_lease(self) -> int:
+        return max((each.seconds for each in live_leases(self._execution)), default=0)
+
+    def _is_open_ended(self) -> bool:
+        """Return whether nothing but the clients themselves ends the wait for them."""
+        is_open = not (self.pauses.active or self._rule_run.has_deadline or self._stop_at < inf)
+        if not is_open:
+            self._rule_run.check_deadline()
+            self._stalls.note_progress(self._execution.time.now)
+        return is_open
+
+    def _wake_from_outside(self) -> bool:
+        """Return whether a task can go on, after what real threads and processes have done."""
+        self._wake_blocked(self._procedure)
+        return bool(self._ready())
+
+    def _choose(self, ready: list[Task]) -> Task:
+        """Return the task whose turn is planned. Or else return the first, and list the others."""
+        candidates = [each for each in ready if each is not self._switched_from] or ready
+        self._switched_from = None
+        first = min(candidates, key=lambda each: each.is_overtaken)
+        if len(candidates) == 1:
+            return first
+        choice = Choice(self._log.count_choice(), first.name, self._rivals(first, candidates))
+        for task in candidates:
+            if self._rule_run.is_planned(turn := choice.turn_of(task.name)):
+                self._rule_run.record_turn(turn, self._procedure.origin_at(sys._getframe()))
+                return task
+        self._log.choices.append(choice)
+        return first
+
+    def _rivals(self, first: Task, candidates: list[Task]) -> tuple[str, ...]:
+        """Return the names of the tasks that could change the run by going before the first."""
+        distinct = [first]
+        for task in candidates:
+            is_mirror = not self._options.uses_results and any(map(task.is_twin_of, distinct))
+            if task is not first and not is_mirror:
+                distinct.append(task)
+        return tuple(each.name for each in distinct[1:])
+
+    def _unpaused(self) -> list[Task]:
+        tasks = (each for each in self._queue if not each.has_ended)
+        return [each for each in tasks if not self.pauses.is_paused(each.client)]
+
+    def _ready(self) -> list[Task]:
+        now = self._execution.time.now
+        return [each for each in self._unpaused() if each.is_due(now)]
+
+    def _conditions(self) -> list[Wait]:
+        """Return the waits that a step of the model can end."""
+        waits = filter(None, (each.wait for each in self._unpaused()))
+        return [e for e in waits if e.condition is not None and not (e.is_met or e.is_local)]
+
+    def _has_one_woken(self) -> bool:
+        return any([each.evaluate() for each in self._conditions()])  # noqa: C419
+
+    def _have_all_woken(self) -> bool:
+        return all([each.evaluate() for each in self._conditions()])  # noqa: C419
+
+    def _next_stop(self) -> float:
+        next_second = self._execution.time.clock + 1
+        stops = [each.wait.deadline for each in self._unpaused() if each.wait is not None]
+        stops += (each.end for each in self.pauses.active)
+        if any(each.polled_until > next_second for each in self._conditions()):
+            stops.append(next_second)
+        return min((*stops, self._stop_at))
+
+    def _move_to_end(self, task: Task) -> None:
+        if task in self._queue:
+            self._queue.remove(task)
+        self._queue.append(task)
+
+    # What the running task does.
+
+    def add(
+        self, kind: TaskKind, function: Callable[[], object], thread: ThreadState | None = None
+    ) -> Task:
+        """Add a task to the running client, ahead of the other clients."""
+        parent = self.present
+        owner = f"client {parent.client}" if parent.client else self._procedure.name
+        self._numbers[key := f"{kind.value} of {owner}"] += 1
+        name = f"{kind.value} {self._numbers[key]} of {owner}"
+        own = [n for n, each in enumerate(self._queue, 1) if each.client == parent.client]
+        if kind is TaskKind.THREAD or any(self._queue[n - 1].wait is None for n in own):
+            self._show_log()
+        task = Task(kind, name, parent.client, function, parent.origin, thread)
+        self._queue.insert(max(own, default=0), task)
+        return task
+
+    def start(self, function: Callable[[], object]) -> BackgroundTask:
+        """Add a background function to the running client. It runs next."""
+        task = self.add(TaskKind.BACKGROUND, function, ThreadState(self._runtime.thread_states))
+        return BackgroundTask(lambda: self._end(task))
+
+    def start_thread(
+        self, thread: threading.Thread, function: Callable[[], object], origin: Origin
+    ) -> None:
+        """Add a thread to the running client, and run it. Its starter may spin until it has."""
+        __tracebackhide__ = True
+        task = self.add(TaskKind.THREAD, function, ThreadState(self._runtime.thread_states, thread))
+        task.origin = origin
+        if not self.present.is_ending:
+            self._successor = task
+            self._suspend()
+
+    def wait(
+        self, condition: Callable[[], object] | None, deadline: float, *, is_users: bool
+    ) -> bool:
+        """Let the others run until the condition is true or the time has come. Return which."""
+        __tracebackhide__ = True
+        task = self.present
+        now = self._execution.time.now
+        self._log.note_duration(deadline - now)
+        self._spins.note_wait(task)
+        wait = Wait(deadline, condition, now + MAX_POLLED_SECONDS if is_users else -inf)
+        if is_users:
+            self._stalls.note_clock_read(now)
+        self._move_to_end(task)
+        self._suspend(wait)
+        if not wait.is_met and task.principal in self._calls:
+            self.pauses.note_timeout(self._calls[task.principal])
+        return wait.is_met
+
+    def block(
+        self, is_ready: Callable[[], object], seconds: float, *, reads_model: bool = False
+    ) -> bool:
+        """Wait as on a lock or a socket. That is no call. Return whether it is ready."""
+        __tracebackhide__ = True
+        task = self.present
+        time = self._execution.time
+        if seconds <= 0 or is_ready():
+            if spin := self._spins.seconds_for_poll(task, time.now):
+                self._rule_run.note_wait(sys._getframe())
+                self._suspend(Wait(time.after(spin), is_local=True))
+            return bool(is_ready())
+        self._rule_run.note_wait(sys._getframe())
+        deadline = inf if seconds == inf else time.after(seconds)
+        wait = Wait(deadline, is_ready, -inf, is_local=not reads_model)
+        while not wait.evaluate() and time.now < wait.deadline:
+            self._move_to_end(task)
+            self._suspend(wait)
+        if not wait.is_met:
+            self._spins.note_wait(task)
+        return wait.is_met
+
+    def _suspend(self, wait: Wait | None = None) -> None:
+        __tracebackhide__ = True
+        if self.running is None:  # time passes in its present call, at whose places faults fall
+            self._run_others(wait)
+        else:
+            with self._handing_over():
+                self.running.suspend(wait)
+
+    def note_clock_read(self) -> None:
+        """Record that the running task has read the clock."""
+        if not self.present.is_background:
+            self._stalls.note_clock_read(self._execution.time.now)
+
+    def last_call(self) -> CallRecord | None:
+        """Return the latest call or read of the running task."""
+        return self._calls.get(self.present)
+
+    def refuse_if_abandoned(self, caller: FrameType) -> None:
+        """Keep the ``finally`` blocks of the remaining tasks from changing a failed run."""
+        __tracebackhide__ = True
+        if self.is_abandoned:
+            self.present.unwind(caller)
+
+    def before_call(self, call: CallRecord, caller: FrameType) -> None:
+        """Pass the switch point before a call of the running task."""
+        __tracebackhide__ = True
+        task = self.present.principal
+        previous = self._calls.get(task)
+        self._calls[task] = call
+        if previous is not None:  # a read has its result only by now
+            self._check_progress(previous, caller)
+        self._count(call)
+        self._pass_point(call, When.BEFORE)
+        if call.name != STATE_READ:
+            self.pass_cut_off_point(call, self.place_of(call, When.BEFORE))
+
+    def after_call(self, call: CallRecord) -> None:
+        """Pass the switch point after it. The user's records lack its outcome until it returns."""
+        __tracebackhide__ = True
+        for each in live_leases(self._execution):
+            self._log.note_duration(each.seconds)
+        self.pauses.note_call_of(call.client)
+        if call.name == STATE_READ:
+            self.note_clock_read()
+        self._pass_point(call, When.AFTER)
+
+    def pass_procedures_point(self, call: CallRecord, when: When) -> None:
+        """Pass a switch point at the procedure's own call, if it has threads."""
+        __tracebackhide__ = True
+        if not self.runs_clients and any(each.kind is TaskKind.THREAD for each in self._queue):
+            if when is When.BEFORE:
+                self._count(call)
+            self._pass_point(call, when)
+
+    def _count(self, call: CallRecord) -> None:
+        """Several connections of one event loop can each have a call in flight."""
+        self._numbers[name := self._name_in_places(call)] += 1
+        self._call_numbers[self.present] = self._numbers[name]
+
+    def _name_in_places(self, call: CallRecord) -> str:
+        """It has no arguments, since those may be random, or depend on the schedule."""
+        return f"{method_of(call.name)} in {self.present.principal.name}"
+
+    def place_of(self, call: CallRecord, when: When) -> Place:
+        """Return a place of the running task's present call."""
+        name = self._name_in_places(call)
+        return Place(name, self._call_numbers[self.present], when)
+
+    def _pass_point(self, call: CallRecord, when: When) -> None:
+        """Interrupt the running task if that is planned here, or else list that it could be."""
+        __tracebackhide__ = True
+        task = self.present
+        if task.is_ending:
+            return
+        self._runtime.raise_if_swallowed()
+        self.pauses.note_point((task.principal.name, call.stack, when))
+        place = self.place_of(call, when)
+        planned = self._rule_run.planned_interruption(
+            place, Interruption.SWITCH, Interruption.PAUSE
+        )
+        if planned is not None and planned.event is Interruption.PAUSE:
+            seconds = self.pauses.allowed(planned.place.pause)
+            happening = Injection(evolve(place, pause=seconds), Interruption.PAUSE)
+            self._interrupt(planned, happening if seconds > 0 else None, call)
+        elif planned is not None:
+            self._interrupt(planned, planned, call)
+        else:
+            self._wake_blocked(task)
+            if self._conditions() or (when is When.BEFORE and self._has_unchecked_variables):
+                self._let_scheduler_look(when)
+            is_renewal = when is When.BEFORE and method_of(call.name) == _RENEWAL
+            is_main = not task.principal.is_background
+            pause = self.pauses.longest_possible(is_renewal=is_renewal and is_main)
+            pause = pause if task.client else 0
+            may_switch = any(each is not task for each in self._ready())
+            self._log.points.append(SwitchPoint(place, call.stack, may_switch, pause))
+
+    def pass_cut_off_point(self, call: CallRecord, place: Place) -> None:
+        """Cut the running client off if that is planned here, or else list that it could be."""
+        longest = self._options.cut_off
+        if not (longest and self.present.client) or self._log.cut_offs or self.present.is_ending:
+            return
+        planned = self._rule_run.planned_interruption(place, Interruption.CUT_OFF)
+        if planned is None:
+            self._log.points.append(SwitchPoint(place, call.stack, cut_off=longest))
+            return
+        seconds = min(planned.place.pause, longest)  # a trace may be older than the argument
+        actual = Injection(evolve(planned.place, pause=seconds), Interruption.CUT_OFF)
+        self._rule_run.record_interruption(planned, actual, call)
+        cut_off = self.pauses.begin(Interruption.CUT_OFF, self.present.client, seconds)
+        cut_off.fails_quickly = bool(planned.place.second)
+
+    @property
+    def _has_unchecked_variables(self) -> bool:
+        """Whether the steps of a call would check no invariant, since another is in flight."""
+        execution = self._execution
+        return execution.checks.awaits_only_calls and bool(execution.own_invariants.invariants)
+
+    def _let_scheduler_look(self, when: When) -> None:
+        """Let it evaluate invariants and conditions. The running task keeps its turn."""
+        __tracebackhide__ = True
+        task = self.present
+        self._move_to_end(task)
+        self._queue.insert(0, self._queue.pop())
+        self._successor = task
+        self._looking = task
+        self._suspend_at(when)
+        self._looking = None
+
+    def _suspend_at(self, when: When) -> None:
+        __tracebackhide__ = True
+        with ExitStack() as unchecked:
+            if when is When.AFTER:
+                unchecked.enter_context(self._execution.checks.as_one_step())
+            self._suspend()
+
+    def _interrupt(self, planned: Injection, actual: Injection | None, call: CallRecord) -> None:
+        __tracebackhide__ = True
+        task = self.present
+        actual = actual or Injection(evolve(planned.place, pause=0), Interruption.SWITCH)
+        self._rule_run.record_interruption(planned, actual, call)
+        held = [task]
+        if actual.event is Interruption.PAUSE:
+            self.pauses.begin(Interruption.PAUSE, task.client, actual.place.pause)
+            others = (each for each in self._queue if each.client == task.client and each != task)
+            held += (each for each in others if not (each.wait and each.wait.is_local))
+        else:
+            self._switched_from = task
+        for each in held:
+            each.note_overtaken()
+            self._move_to_end(each)
+        self._suspend_at(planned.place.when)
+
+    def _defer_timeouts(self, client: int, seconds: float) -> None:
+        """Let no request time out only because its own client is held up for so much longer."""
+        for task in self._queue:
+            if task.client == client and task.sender is not None:
+                task.sender.defer_timeouts(self._execution.time.now, seconds + TIMEOUT_DELAY)
+
+    def _check_progress(self, call: CallRecord, caller: FrameType) -> None:
+        """Slow down a task that spins, and end the run if no client would ever finish."""
+        __tracebackhide__ = True
+        task = self.present
+        principal = task.principal
+        now = self._execution.time.now
+        if self._is_open_ended() and not task.is_ending:
+            counters = counters_in(principal.present_frames(caller))
+            self._stalls.note_call(principal, call, counters, now)
+            if not task.is_background:
+                self._stop_if_stuck(caller)
+        if seconds := self._spins.seconds_for(principal, call, now):
+            self._defer_timeouts(task.client, seconds)
+            self._move_to_end(task)
+            self._suspend(Wait(now + seconds))
+
+    def _stop_if_stuck(self, caller: FrameType) -> None:
+        __tracebackhide__ = True
+        now = self._execution.time.now
+        if not self._stalls.are_stuck(self._queue, self._calls, caller, now, self._longest_lease()):
+            return
+        clients = clients_among(self._queue)
+        self._log.stuck.extend(self._calls[each] for each in clients)
+        names = " and ".join(each.name for each in clients)
+        verb = "waits" if len(clients) == 1 else "wait"
+        self._rule_run.stop(AssertionError(f"it never finishes: {names} {verb} forever"))
+
+
+def _is_in_subprocess() -> bool:
+    return any(package_of(frame) == "subprocess" for frame, _ in walk_stack(sys._getframe()))

@@ -1,0 +1,276 @@
+"""A function that the scheduler runs, such as a client or a thread, and what it is waiting for."""
+
+from __future__ import annotations
+
+import asyncio
+import sys
+from collections.abc import Callable
+from contextlib import ExitStack, nullcontext
+from contextvars import copy_context
+from enum import Enum
+from functools import partial
+from itertools import takewhile
+from traceback import walk_stack
+from types import AsyncGeneratorType, FrameType, GeneratorType
+from typing import Any
+
+from attrs import define
+
+from wavetank.core.errors import BadInput
+from wavetank.core.interception.event_loop import defer_timers
+from wavetank.core.interception.thread_state import ThreadState
+from wavetank.stateful.calls.concurrency.origins import Origin, origin_of, users_frames
+from wavetank.stateful.calls.unwinding import Unwind
+from wavetank.stateful.hypothesis_api.contexts import present_hypothesis_test
+from wavetank.stateful.hypothesis_api.overhead import call_in_large_stack_chunk
+from wavetank.stateful.user_code.call_sites import SourceLine
+
+CALLS_USERS_FUNCTIONS = True
+"""Gives a client such as ``partial(time.sleep, 5)`` the simulated clock."""
+
+
+class TaskKind(Enum):
+    """What a task stands for. The value is a part of its name."""
+
+    PROCEDURE = "the procedure"
+    CLIENT = "client"
+    BACKGROUND = "background function"
+    THREAD = "thread"
+    CONNECTION = "connection"
+    """The server's side of one."""
+
+
+@define
+class Wait:
+    """It ends at ``deadline``, or once its ``condition`` has been true and so it ``is_met``.
+
+    Until ``polled_until``, the condition is evaluated each second, since it may read the clock.
+    One that ``is_local`` depends on the other tasks, as on a lock, and not on the model.
+    """
+
+    deadline: float
+    condition: Callable[[], object] | None = None
+    polled_until: float = 0
+    is_local: bool = False
+    is_met: bool = False
+
+    def evaluate(self) -> bool:
+        """Evaluate the condition, and return whether it is true."""
+        self.is_met = self.condition is not None and bool(self.condition())
+        return self.is_met
+
+
+class Task:
+    """A function on its own greenlet, which belongs to the client with the number ``client``.
+
+    The procedure and its own threads have the number 0.
+
+    - ``name``: such as ``client 2``. The places of its calls have it.
+    - ``origin``: the lines that have started it, or that have last given it work.
+    - ``thread``: its identity as a thread. A connection has the procedure's.
+    - ``sender``: for a connection, the task that has sent its last bytes.
+    - ``wait``: what it is waiting for, or None.
+    - ``is_overtaken``: it goes on only when no task can that has not been interrupted.
+    - ``is_ending``: it is being unwound, and so cannot wait any more.
+    - ``is_shared``: it is a thread that has worked for several clients.
+    """
+
+    def __init__(
+        self,
+        kind: TaskKind,
+        name: str,
+        client: int,
+        function: Callable[[], object],
+        origin: Origin,
+        thread: ThreadState | None = None,
+    ) -> None:
+        from greenlet import greenlet  # only a test with clients needs it
+
+        self.kind = kind
+        self.name = name
+        self.client = client
+        self.origin = origin
+        self.thread = thread
+        self.sender: Task | None = None
+        self.result: object = None
+        self.wait: Wait | None = None
+        self.is_overtaken = False
+        self.is_ending = False
+        self.is_shared = False
+        self._function = function
+        self._runner = sys._getframe()
+        self._unwind: Unwind | None = None
+        self._forced_exit = ExitStack()
+        self._enter_test = present_hypothesis_test()
+        self._current = greenlet.getcurrent
+        self._greenlet = greenlet(partial(call_in_large_stack_chunk, self._run))
+        self._greenlet.gr_context = copy_context()
+
+    def _run(self) -> None:
+        __tracebackhide__ = True
+        self._runner = sys._getframe()
+        self._enter_test()
+        try:
+            with self._forced_exit:
+                if not self.is_ending:
+                    result: Any = self._function()
+                    is_async = asyncio.iscoroutine(result) and not isinstance(result, GeneratorType)
+                    self.result = asyncio.run(result) if is_async else result
+                    self._require_that_it_has_run()
+        except Unwind as unwind:
+            if unwind is not self._unwind:
+                raise
+        except SystemExit as request:
+            if request.code not in (None, 0):
+                raise
+
+    def _require_that_it_has_run(self) -> None:
+        """A lambda hides that it calls a function with ``yield``."""
+        __tracebackhide__ = True
+        result = self.result
+        is_generator = isinstance(result, GeneratorType | AsyncGeneratorType)
+        if is_generator and (name := getattr(result, "__name__", "")) != "<genexpr>":
+            raise BadInput(
+                f"concurrently: {self.name} only calls {name}, which has yield, and so never "
+                "runs; write a plain function"
+            )
+
+    def stand_for_caller(self, runner: FrameType) -> None:
+        """Make it the task of the procedure, which the frame ``runner`` has called."""
+        self._greenlet = self._current()
+        self._runner = runner
+
+    @property
+    def is_background(self) -> bool:
+        """Whether it only serves a client or the procedure, and ends with that."""
+        return self.kind not in (TaskKind.CLIENT, TaskKind.PROCEDURE)
+
+    @property
+    def principal(self) -> Task:
+        """The task whose calls it makes."""
+        return self.sender or self
+
+    @property
+    def is_librarys_thread(self) -> bool:
+        """Whether it is a thread, and is outside the user's code."""
+        frame = sys._getframe() if self.is_current else self._greenlet.gr_frame
+        return self.kind is TaskKind.THREAD and not (frame and users_frames(self.frames(frame)))
+
+    def act_for(self, sender: Task, origin: Origin) -> None:
+        """Make a connection's next calls those of another task."""
+        self.sender = sender
+        self.client = sender.client
+        self.origin = origin
+
+    def work_for(self, waker: Task) -> None:
+        """Make a library's thread a part of the client that has woken it."""
+        self.is_shared |= self.client != waker.client
+        self.client = waker.client
+        if not waker.has_ended:
+            self.origin = waker.origin_at(waker._greenlet.gr_frame or sys._getframe())
+
+    def origin_at(self, caller: FrameType, inherited: Origin | None = None) -> Origin:
+        """Return the origin of what it does in this frame, for a coroutine that has that origin."""
+        if self.kind is TaskKind.CONNECTION:
+            return self.origin
+        return origin_of(self.frames(caller), inherited or self.origin)
+
+    @property
+    def has_ended(self) -> bool:
+        """Whether its function has returned or raised."""
+        return bool(self._greenlet.dead)
+
+    @property
+    def is_current(self) -> bool:
+        """Whether the caller is on its greenlet, and not on another thread."""
+        return self._current() is self._greenlet
+
+    def is_twin_of(self, other: Task) -> bool:
+        """Return whether both are clients with the same function, and neither has begun."""
+        has_begun = bool(self._greenlet or other._greenlet)
+        is_background = self.is_background or other.is_background
+        return not has_begun and not is_background and self._function == other._function
+
+    def is_due(self, now: float) -> bool:
+        """Return whether it waits for nothing."""
+        return self.wait is None or self.wait.is_met or self.wait.deadline <= now
+
+    def frames(self, caller: FrameType) -> list[FrameType]:
+        """Return its frames, from that of its function down to ``caller``."""
+        stack = (frame for frame, _ in walk_stack(caller))
+        return list(takewhile(lambda frame: frame is not self._runner, stack))[::-1]
+
+    def present_frames(self, caller: FrameType) -> list[FrameType]:
+        """Return its frames where it is suspended, or down to ``caller`` if it is running."""
+        return self.frames(self._greenlet.gr_frame or caller)
+
+    def suspended_line(self) -> SourceLine:
+        """Return the user's line at which it is suspended."""
+        return self.origin_at(self._greenlet.gr_frame or sys._getframe()).lines[-1]
+
+    def describe_line(self) -> str:
+        """Return where it is suspended, such as ``test_lock.py:12``."""
+        return self.suspended_line().position()
+
+    def resume(self) -> None:
+        """Run it until it suspends itself or ends. Its exception is raised here."""
+        __tracebackhide__ = True
+        self._greenlet.parent = self._current()
+        try:
+            with nullcontext() if self.thread is None else self.thread.running():
+                self._greenlet.switch()
+        finally:
+            if self.thread is not None and self.has_ended:
+                self.thread.close()
+
+    def defer_timeouts(self, now: float, seconds: float) -> None:
+        """Let neither its wait nor a timer of its event loop end within that many seconds."""
+        if self.wait is not None and self.wait.is_local:
+            self.wait.deadline = max(self.wait.deadline, now + seconds)
+        loop = asyncio._get_running_loop() if self.thread is None else self.thread.loop
+        if loop is not None:
+            defer_timers(loop, seconds)
+
+    def note_overtaken(self) -> None:
+        """Record that it has been interrupted."""
+        self.is_overtaken = True
+
+    def note_resumed(self) -> None:
+        """Record that its turn has come."""
+        self.wait = None
+        self.is_overtaken = False
+
+    def begin_ending(self) -> None:
+        """Make it unwind as soon as it runs."""
+        self.is_ending = True
+
+    # On its own greenlet.
+
+    def suspend(self, wait: Wait | None) -> None:
+        """Return to the scheduler, until that resumes it."""
+        __tracebackhide__ = True
+        if not self.is_ending:
+            scheduler = self._greenlet.parent
+            assert scheduler is not None
+            self.wait = wait
+            scheduler.switch()
+            self.note_resumed()
+        if self.is_ending:
+            self.unwind(sys._getframe(1))
+
+    def unwind(self, caller: FrameType) -> None:
+        """Raise what ends it, whatever its handlers catch."""
+        __tracebackhide__ = True
+        self._unwind = self._unwind or Unwind(None, self._runner)
+        self._unwind.raise_again(caller, self._forced_exit)
+
+
+def counters_in(frames: list[FrameType]) -> tuple[float, ...]:
+    """Return the numbers in their variables and in those of ``self``, such as that of an attempt.
+
+    A fraction is rounded, so that a jitter has few values.
+    """
+    scopes = [each.f_locals for each in frames]
+    scopes += [getattr(each.get("self"), "__dict__", {}) for each in scopes]
+    values = (value for each in scopes for value in each.values())
+    return tuple(round(each, 1) for each in values if type(each) in (int, float))

@@ -1,0 +1,61 @@
+"""The record of one call of a user's rule."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from attrs import define, field
+
+from wavetank.core.traces.places import InjectionRecord
+from wavetank.model.interface import Action
+from wavetank.stateful.calls.call_records import CallRecord
+from wavetank.stateful.calls.concurrency.client_log import ClientLog
+from wavetank.stateful.user_code.call_sites import CallSite
+
+if TYPE_CHECKING:
+    from wavetank.stateful.calls.rule_places import PlaceList
+
+
+@define
+class RuleLog:
+    """What has happened inside one call of a rule.
+
+    - ``calls``: the names of the calls that it made, in order.
+    - ``injected``: the injections that took place.
+    - ``failed_call``: the last call of a procedure that returned an error, as a sentence.
+    - ``last_change``: the last call of a procedure that changed the cluster, and its site.
+    - ``faults_left``: the faults that were in place when a procedure failed.
+    - ``records``: its calls and its real sleeps. Those of a procedure have their results.
+    - ``seconds``: how long it took, or None if it has not returned.
+    - ``warnings``: what its code does that a simulation cannot follow, by topic.
+    - ``place_list``: the places after the last injection, if ``CallHistory.lists_places``.
+    - ``clients``: what the clients of ``concurrently`` have done, if it has had any.
+    - ``may_lag``: whether a follower of etcd could have answered one of its reads from the past.
+    - ``client_calls``: the call of a client that has taken an action, by that action's index.
+    - ``losses``: for each call that the network has failed, the number of actions before the loss,
+      the call, and whether only its reply was lost.
+    - ``has_held_write``: whether one of its writes has timed out, and could still have arrived.
+    - ``failure``: the error with which a procedure's own code has failed, in one line.
+    - ``library_work``: an estimate of what its libraries have computed, in etcd's small steps.
+    """
+
+    calls: list[str] = field(factory=list)
+    injected: list[InjectionRecord] = field(factory=list)
+    failed_call: str = ""
+    last_change: tuple[str, CallSite] | None = None
+    faults_left: tuple[Action, ...] = ()
+    records: list[CallRecord] = field(factory=list)
+    seconds: int | None = None
+    warnings: dict[str, str] = field(factory=dict)
+    place_list: PlaceList | None = None
+    clients: ClientLog | None = None
+    may_lag: bool = False
+    client_calls: dict[int, CallRecord] = field(factory=dict)
+    losses: list[tuple[int, CallRecord, bool]] = field(factory=list)
+    has_held_write: bool = False
+    library_work: int = 0
+    failure: str = ""
+
+    def note_library_work(self, cost: int) -> None:
+        """Add to the estimate of that work."""
+        self.library_work += cost

@@ -1,0 +1,260 @@
+"""Lists the places that a rule passes, and what could be injected at each.
+
+A fault can come before each call. In a wait it can come at the start, after each change of the
+cluster, and in the last second. The seconds in between would differ only in the clock. The same
+places take a user operation, or the early end of a fault.
+
+A change is one of objects, of etcd's leader, members or alarms, of the holders of Leases, or of the
+load balancer's rotation. In ``etcd``, each second of a lease is one, since it decides when the
+lease ends after a failover or a kill.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Iterable, Iterator
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from attrs import define, field
+
+from wavetank.core.algorithms.round_robin import interleave
+from wavetank.core.traces.places import (
+    Injection,
+    InjectionRecord,
+    Interruption,
+    Place,
+    When,
+    format_seconds,
+)
+from wavetank.core.variants.restrictions import ETCD_OPERATIONS
+from wavetank.invariants.deadlines.repairs import control_plane_of
+from wavetank.invariants.deadlines.timers import has_cluster_changed
+from wavetank.model.evolve import evolve
+from wavetank.model.grouping import group_by, group_pairs
+from wavetank.model.interface import Action
+from wavetank.search.timelines.disturbances import disturbance_rules, possible_disturbances
+from wavetank.search.timelines.injection_points import control_plane_roles
+from wavetank.search.timelines.inside_rules import Event, InjectionGroup, LineEvent
+from wavetank.stateful.calls.call_delays import delays_of
+from wavetank.stateful.calls.injection_order import Candidates, grouped, key_injections
+from wavetank.stateful.calls.rule_log import RuleLog
+from wavetank.stateful.calls.target_roles import TargetRoles
+from wavetank.stateful.options.definitions import MachineKind
+from wavetank.stateful.options.rule_options import RuleOptions
+from wavetank.stateful.user_code.snapshots import copy_containers, is_same_snapshot
+
+if TYPE_CHECKING:
+    from wavetank.stateful.execution.execution import Execution
+
+PLACES_IN_LEASE = 400
+"""A longer idle wait for a lease gets at least this many places, and not one in each second.
+
+That is more than a search plays (``MAX_FROM_START``), so its summary says that it has sampled.
+"""
+
+LATER_PLACES_IN_LEASE = 32
+"""That number after an injection, where a run tries only a few of the places."""
+
+
+def early_repairs(
+    execution: Execution[Any], options: RuleOptions, injected: Iterable[InjectionRecord]
+) -> list[Action]:
+    """Return the repairs of the search's faults; in a plain rule, of those with a duration."""
+    if execution.definitions.kind is not MachineKind.CLUSTER:
+        return []
+    outages = execution.time.schedule.outages
+    repairs = outages.held if options.is_procedure else outages.ends_in(0)
+    if not repairs:
+        return []
+    faults = [execution.run.actions[each.step] for each in injected if each.interruption is None]
+    faults += (span.entry for span in execution.spans if isinstance(span.entry, Action))
+    return [each for each in repairs if outages.held[each] in faults]
+
+
+@define
+class _Moment:
+    """The ``state`` at a place, and the index of its ``call``. Its actions are listed on demand."""
+
+    state: Any
+    call: int
+    takes_actions: bool
+    interruptions: list[Interruption] = field(factory=list)
+
+
+class PlaceList:
+    """The places of one call of a rule, whose calls are recorded in ``log``."""
+
+    def __init__(self, execution: Execution[Any], options: RuleOptions, log: RuleLog) -> None:
+        self._execution = execution
+        has_users = options.is_procedure and execution.options.user_operations
+        self._rows = [e for e in disturbance_rules(execution.setup.start) if e.fault or has_users]
+        self._options = options
+        self._log = log
+        self._start = execution.run.state
+        self._repair_places: list[Place] = []
+        self._places_before_failure = 0
+        self._places_until_failed_call_ends = 0
+        self._is_cluster = execution.definitions.kind is MachineKind.CLUSTER
+        self._faults: tuple[Any, list[Action]] = None, []
+        self._last_wait: tuple[Place, Any] | None = None
+        self._state_before_call: Any = None
+        self._last_kill = self._snapshot()
+        self._found: dict[Place, _Moment] = {}
+        self._late_writes: dict[Hashable, list[Injection]] = {}
+
+    def injections(self) -> list[list[Injection]]:
+        """Return the injections of each place that has any, waits first, and then the repairs.
+
+        Stored random runs depend on this order.
+        """
+        places = sorted(self._found, key=lambda place: place.when is not When.DURING)
+        found = ([Injection(place, each) for each in self._events_at(place)] for place in places)
+        return [each for each in (*found, self._repairs_from(self._places_before_failure)) if each]
+
+    def repairs(self) -> list[Injection]:
+        """Return the early repairs, beginning after the first call that has failed."""
+        return self._repairs_from(self._places_until_failed_call_ends)
+
+    def _repairs_from(self, first: int) -> list[Injection]:
+        ends = dict.fromkeys((*self._repair_places[first:], *self._repair_places[:first]))
+        return [Injection(place, Interruption.REPAIR) for place in ends]
+
+    def late_writes(self) -> list[Injection]:
+        """Return the arrivals of a lost write: in the first two and the last visit of each line."""
+        kept = ((*each[:2], each[-1]) for each in self._late_writes.values())
+        return list(dict.fromkeys(interleave(map(iter, kept))))
+
+    def delays(self) -> list[Injection]:
+        """Return the times to try between the calls of a procedure, if its model has time."""
+        has_time = self._is_cluster or self._execution.time.raft_schedule is not None
+        return delays_of(self._log) if has_time and self._options.is_procedure else []
+
+    def groups(self, rule: str) -> list[InjectionGroup]:
+        """Return all other injections, waits first. A second injection is only sampled."""
+        groups: list[InjectionGroup] = []
+        for line, places in group_pairs(self._candidates(rule)).items():
+            keys = key_injections(places, self._log.records, self._roles)
+            groups += grouped(line, places, [] if self._log.injected else list(keys))
+        return sorted(groups, key=lambda each: each.place.when is not When.DURING)
+
+    def _candidates(self, rule: str) -> Iterator[tuple[LineEvent, Candidates]]:
+        """Places share equal events and equal tuples of them, since a pool has many of both."""
+        shared: dict[Any, Any] = {}
+        for place, moment in self._found.items():
+            stack = self._log.records[moment.call].stack
+            lines = tuple(f"{Path(each.file).name}:{each.number}" for each in stack)
+            for kind, found in group_by(self._events_at(place), event_name).items():
+                events = tuple(shared.setdefault(each, each) for each in found)
+                name = f"{kind} of {format_seconds(place.pause)} s" if place.pause else kind
+                line = LineEvent(rule, lines, place.call.partition("(")[0], name)
+                yield line, Candidates(place, moment.call, shared.setdefault(events, events))
+
+    def _roles(self, found: Candidates) -> dict[Event, set[Hashable]]:
+        """Return the roles of each event. Raft and etcd have so few targets that each is one."""
+        if not self._is_cluster or isinstance(found.events[0], Interruption):
+            return {each: {each} for each in found.events}
+        plane = control_plane_of(self._found[found.place].state)
+        roles = TargetRoles(control_plane_of(self._start), plane, self._log.records, found.call)
+        return {each: set(roles.of(each)) for each in sorted(found.events, key=roles.rank)}
+
+    def _events_at(self, place: Place) -> list[Event]:
+        moment = self._found[place]
+        actions = self._actions_at(place, moment.state) if moment.takes_actions else []
+        events: list[Event] = [*moment.interruptions, *actions]
+        return sorted(events, key=lambda each: each is Interruption.LOST_REQUEST)
+
+    def offer(self, event: Interruption, place: Place, second: int, pause: float) -> None:
+        """Add an event with these numbers to a place, unless the list began after that place."""
+        if (moment := self._found.get(place)) is not None:
+            own = _Moment(moment.state, moment.call, takes_actions=False)
+            with_numbers = evolve(place, second=second, pause=pause)
+            self._found.setdefault(with_numbers, own).interruptions.append(event)
+
+    def offer_late_write(self, arrival: Injection, line: Hashable) -> None:
+        """Record that a lost write could arrive now, at this line of the user's code."""
+        self._late_writes.setdefault(line, []).append(arrival)
+
+    def limit_jump(self, seconds: int, may_kill: bool) -> int:
+        """Return how many idle seconds of a lease may lie between two places."""
+        if not (may_kill or self._list_faults(self._execution.run.state)):
+            return seconds
+        places = LATER_PLACES_IN_LEASE if self._log.injected else PLACES_IN_LEASE
+        return max(seconds // places, 1)
+
+    def note_failed_call(self) -> None:
+        """Record that the present call has failed. A repair now lets the next one succeed."""
+        self._places_before_failure = self._places_before_failure or len(self._repair_places)
+
+    def note(self, place: Place, call: int, *, may_kill: bool) -> None:
+        """Record the present place, unless nothing has changed since the last one of its wait."""
+        state = self._execution.run.state
+        if place.when is When.DURING and not self._is_new_in_wait(place, state):
+            return
+        if place.when is When.BEFORE:
+            self._state_before_call = state
+        events = self._add(place, call, state).interruptions
+        if may_kill and self._is_new_kill():
+            events.append(Interruption.KILL)
+
+    def note_end_of_call(self, call: int, seconds: int) -> None:
+        """Add the last second of a call that has waited that long."""
+        if self._last_wait is not None and seconds:
+            place, state = self._last_wait
+            self._add(evolve(place, second=seconds - 1), call, state)
+        self._last_wait = None
+        # A repair in the last second of the failed call would let that call succeed.
+        if self._places_before_failure and not self._places_until_failed_call_ends:
+            self._places_until_failed_call_ends = len(self._repair_places)
+
+    def _add(self, place: Place, call: int, state: Any) -> _Moment:
+        takes_actions = place.when is not When.AFTER  # the place before the next call is the same
+        if takes_actions and early_repairs(self._execution, self._options, self._log.injected):
+            self._repair_places.append(place)
+        moment = _Moment(state, call, takes_actions)
+        return self._found.setdefault(place, moment)
+
+    def _is_new_in_wait(self, place: Place, state: Any) -> bool:
+        last_wait = self._last_wait
+        self._last_wait = place, state
+        if last_wait is not None:
+            return self._has_changed(last_wait[1], state)
+        before = evolve(place, when=When.BEFORE, second=0)
+        if state is self._state_before_call and before in self._found:  # it only waits
+            self._found[before].takes_actions = False
+            self._repair_places = [each for each in self._repair_places if each != before]
+        return True
+
+    def _has_changed(self, before: Any, after: Any) -> bool:
+        if (raft := self._execution.time.raft_schedule) is not None:
+            return raft.idle_view(before) != raft.idle_view(after)
+        old, new = map(control_plane_of, (before, after))
+        return control_plane_roles(old) != control_plane_roles(new) or has_cluster_changed(old, new)
+
+    def _snapshot(self) -> tuple[Any, Any]:
+        return self._execution.run.state, copy_containers(self._execution.users_attributes())
+
+    def _is_new_kill(self) -> bool:
+        """What follows a kill depends only on the cluster and on the machine's attributes."""
+        old_state, old_attributes = self._last_kill
+        state, attributes = self._last_kill = self._snapshot()
+        return state is not old_state or not is_same_snapshot(old_attributes, attributes)
+
+    def _actions_at(self, place: Place, state: Any) -> list[Action]:
+        """The model has one client of etcdctl, so another user's command would take its answer."""
+        if self._faults[0] is not state:
+            self._faults = state, self._list_faults(state)
+        if place.call.startswith("etcdctl.") and place.when is When.DURING:
+            return [e for e in self._faults[1] if e.kind() not in ETCD_OPERATIONS.values()]
+        return self._faults[1]
+
+    def _list_faults(self, state: Any) -> list[Action]:
+        if not self._is_cluster:
+            return [each for row in self._rows if row.allowed(state) for each in row.enabled(state)]
+        faults = possible_disturbances(self._rows, state)
+        select = self._execution.setup.select
+        return faults if select is None else select(faults)
+
+
+def event_name(event: Event) -> str:
+    """Return the kind of an action or an interruption."""
+    return event.value if isinstance(event, Interruption) else event.kind()

@@ -1,0 +1,1 @@
+"""What follows the searches: shrinks and explains a failure, or finds the limits of a pass."""

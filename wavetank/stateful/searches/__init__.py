@@ -1,0 +1,1 @@
+"""The searches for a failure of a machine. ``searches.py`` lists them."""

@@ -1,0 +1,132 @@
+"""Decides whether, when and where the timelines of a search are played by workers.
+
+Workers only save the test's process from playing timelines that pass. It plays any other itself,
+and all that follow, so a test has the same result and side effects with any number of workers.
+
+The test stays in its process if its code changes a global variable, a class attribute, a closure, a
+constructor argument or a cached result. It starts no workers if it reaches a shared object whose
+changes cannot be seen, such as an open file or an iterator, and its status line says so.
+"""
+
+from __future__ import annotations
+
+import warnings
+from functools import partial
+from time import monotonic
+from typing import TYPE_CHECKING, Any
+
+from wavetank.core.settings.jobs import dask_address, default_jobs, jobs_given
+from wavetank.engine.cpu_limit import has_cpu_limit
+from wavetank.engine.progress import show_progress
+from wavetank.engine.timelines import title_of
+from wavetank.search.timelines.search import TimelineSearch
+from wavetank.stateful.passes.statistics import totals_of_run
+from wavetank.stateful.searches.timeline_instances import shared_state_of, start_worker
+from wavetank.stateful.user_code.side_effects import SharedState
+from wavetank.stateful.workers.lookahead import Lookahead
+from wavetank.stateful.workers.reports import Workers
+
+if TYPE_CHECKING:
+    from wavetank.stateful.base import ModelMachine
+
+SECONDS_BEFORE_WORKERS = 2.0
+"""The time for which a search must have run, and be expected to go on, before it starts workers."""
+
+
+class SharedSearch:
+    """Advances a ``search`` on instances like ``machine`` by the timelines that workers pass."""
+
+    def __init__(
+        self, machine: ModelMachine[Any], search: TimelineSearch, is_counted: bool
+    ) -> None:
+        self._machine, self._search, self._is_counted = machine, search, is_counted
+        jobs = jobs_given(machine._wavetank.options.timeline_jobs)
+        self._jobs, self._address = jobs or default_jobs(), None if jobs == 1 else dask_address()
+        is_wanted = self._jobs > 1 or self._address is not None
+        self._may_start = is_wanted and search.is_shareable and not has_cpu_limit()
+        self._workers: Workers | None = None
+        self._lookahead: Lookahead | None = None
+        self._shared: SharedState | None = None
+        self._obstacle = ""
+        self._own_seconds, self._own_visits, self._paused_at = 0.0, -1, monotonic()
+
+    def advance(self) -> None:
+        """Return when the search has ended, or the caller must play its next timeline."""
+        self._own_seconds += monotonic() - self._paused_at
+        self._own_visits += 1
+        self._show()
+        if self._may_start and self._is_long():
+            self._may_start = False
+            self._start()
+        if self._shared is not None and self._shared.has_changed():
+            self._stop()
+        while self._lookahead is not None:
+            if (report := self._lookahead.next_report(self._show)) is None:
+                if self._lookahead.has_stopped:
+                    self._stop()
+                break
+            self._search.accept(report.result)
+            totals_of_run(self._machine._wavetank).add_worker(report.totals)
+            self._machine._wavetank_test.availability.add(report.availability)
+        self._paused_at = monotonic()
+
+    def close(self) -> None:
+        """Stop the workers."""
+        workers, self._workers, self._lookahead, self._shared = self._workers, None, None, None
+        if workers is not None:
+            workers.close()
+
+    def _stop(self) -> None:
+        self._obstacle = "a run had a side effect, or a worker was lost"
+        self.close()
+
+    def _seconds_per_visit(self) -> float:
+        return max(self._own_seconds / max(self._own_visits, 1), 1e-4)
+
+    def _is_long(self) -> bool:
+        if not self._own_visits or self._own_seconds < SECONDS_BEFORE_WORKERS:
+            return False
+        visits = SECONDS_BEFORE_WORKERS / self._seconds_per_visit()
+        return any(count > visits for count, _ in enumerate(self._search.upcoming()))
+
+    def _start(self) -> None:
+        if self._machine._wavetank.plane.config.real_components:
+            self._obstacle = "the machine has real components"
+            return
+        shared = shared_state_of(self._machine)
+        self._obstacle = shared.obstacle
+        if not self._obstacle:
+            self._workers = self._start_dask() or self._start_forks(shared)
+        if self._workers is not None:
+            self._lookahead, self._shared = Lookahead(self._search, self._workers), shared
+
+    def _start_dask(self) -> Workers | None:
+        if self._address is None:
+            return None
+        from wavetank.stateful.searches.remote_timelines import RemoteTest, why_not_importable
+        from wavetank.stateful.workers.dask import DaskWorkers
+
+        if reason := why_not_importable(self._machine):
+            name = type(self._machine).__name__
+            warnings.warn(f"{name} does not run on Dask, because {reason}", stacklevel=1)
+            return None
+        remote = RemoteTest.of(self._machine, self._is_counted)
+        return DaskWorkers(self._address, remote.play, self._seconds_per_visit)
+
+    def _start_forks(self, shared: SharedState) -> Workers | None:
+        from wavetank.stateful.workers.forks import ForkedWorkers, why_not_fork
+
+        self._obstacle = why_not_fork()
+        if self._obstacle or self._jobs == 1:
+            return None
+        start = partial(start_worker, self._machine, self._search.known, shared, self._is_counted)
+        return ForkedWorkers(self._jobs, start)
+
+    def _show(self) -> None:
+        show_progress(self._describe)
+
+    def _describe(self) -> str:
+        where = self._obstacle and f"; one process, because {self._obstacle}"
+        if self._workers is not None:
+            where = f"; {self._workers.describe()}"
+        return title_of(self._search, self._search.describe_stage()) + where

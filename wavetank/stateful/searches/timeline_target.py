@@ -1,0 +1,251 @@
+"""A machine instance as the target of a timeline: it takes the steps, and calls the own rules."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Hashable, Iterator, Sequence
+from contextlib import suppress
+from math import prod
+from typing import TYPE_CHECKING, Any
+
+from hypothesis import strategies as st
+from hypothesis.errors import UnsatisfiedAssumption
+from hypothesis.stateful import Bundle
+
+from wavetank.core.algorithms.round_robin import interleave
+from wavetank.core.runs.run import Run
+from wavetank.core.runs.step_cache import StepCache
+from wavetank.core.traces.places import Injection
+from wavetank.invariants.deadlines.repairs import control_plane_of
+from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.interface import Action
+from wavetank.model.semantic_types import ObjectKey
+from wavetank.search.timelines.disturbances import disturbance_rules
+from wavetank.search.timelines.inside_rules import CallPlaces
+from wavetank.search.timelines.search import (
+    MAX_CALLS_PER_RULE,
+    MAX_INITIALIZER_COMBINATIONS,
+)
+from wavetank.search.timelines.target import ArgumentIndexes, TimelineTarget, has_liveness_claims
+from wavetank.search.timelines.timeline import RuleChoice
+from wavetank.stateful.calls.failure_kinds import InvalidScript
+from wavetank.stateful.calls.rule_log import RuleLog
+from wavetank.stateful.claims.request_claims import services_of_claims
+from wavetank.stateful.conditions import holds
+from wavetank.stateful.execution.claim_state import ClaimState
+from wavetank.stateful.execution.direct_calls import call_without_hypothesis
+from wavetank.stateful.execution.execution import Execution
+from wavetank.stateful.execution.recovery import end_run
+from wavetank.stateful.execution.run_arguments import Argument, data_argument
+from wavetank.stateful.execution.scripts import RuleInvocation
+from wavetank.stateful.hypothesis_api.strategy_values import MAX_EXAMPLES, example_records
+from wavetank.stateful.passes.statistics import totals_of_run
+from wavetank.stateful.user_code.snapshots import copy_containers, is_same_snapshot
+
+if TYPE_CHECKING:
+    from wavetank.stateful.base import ModelMachine
+
+
+class _ArgumentPicker:
+    """Chooses a call's arguments, and the values that it draws from ``st.data()``.
+
+    ``picks`` has an index for each choice in turn. With ``(2,)``, the first argument gets its third
+    example, and every later choice is left open, and gets its first.
+    """
+
+    def __init__(self, picks: ArgumentIndexes) -> None:
+        self._picks = picks
+        self._widths: list[int] = []  # the number of values at each choice so far
+
+    def choose(self, values: Sequence[Any]) -> Any:
+        """Return the next pick among the values."""
+        position = len(self._widths)
+        self._widths.append(len(values))
+        index = self._picks[position] if position < len(self._picks) else 0
+        if index >= len(values):
+            raise InvalidScript("there is no such value")
+        return values[index]
+
+    def is_sample(self, limit: int) -> bool:
+        """Return whether ``limit`` calls leave out some of the values or their combinations."""
+        return prod(self._widths) > limit or max(self._widths, default=0) >= MAX_EXAMPLES
+
+    def others(self) -> list[ArgumentIndexes]:
+        """Return the picks that differ from these in one of the choices that they left open."""
+
+        def vary(position: int) -> Iterator[ArgumentIndexes]:
+            zeros = (0,) * (position - len(self._picks))
+            return ((*self._picks, *zeros, index) for index in range(1, self._widths[position]))
+
+        return list(interleave(map(vary, range(len(self._picks), len(self._widths)))))
+
+
+def judges_every_end(execution: Execution[Any]) -> bool:
+    """Return whether each timeline has a recovery phase, which then tests the user's code."""
+    has_checks = has_liveness_claims(execution.run.checker) or execution.definitions.has_teardown
+    return has_checks or execution.options.defect is not None
+
+
+class MachineTimelineTarget(TimelineTarget):
+    """A new instance of a machine, with its own rules and invariants.
+
+    ``skipped_actions`` is the length of the timeline after the explored state in which it ended.
+    """
+
+    def __init__(self, machine: ModelMachine[Any], known: StepCache) -> None:
+        self._machine = machine
+        self._execution = execution = machine._wavetank
+        self._definitions = execution.definitions
+        self._arguments = execution.arguments
+        self._last_choice: RuleChoice | None = None
+        self._spans_before_last_call = 0
+        self.skipped_actions = 0
+        self._claims = execution.setup.claims
+        self.rules = disturbance_rules(execution.setup.start)
+        self.schedule = execution.time.schedule
+        execution.step_cache = known
+
+    @property
+    def run(self) -> Run[Any]:
+        return self._execution.run
+
+    @property
+    def library_work(self) -> int:
+        return sum(span.log.library_work for span in self._execution.spans if span.log is not None)
+
+    def take(self, action: Action) -> None:
+        self._execution.advance(action, as_is=True)
+
+    def begin(self, picks: ArgumentIndexes) -> Sequence[ArgumentIndexes]:
+        picker = _ArgumentPicker(picks)
+        self._execution.begin_script()
+        self._execution.check_invariants()
+        try:
+            for name in sorted(self._definitions.initializers):
+                self._call(name, picker)
+        except (UnsatisfiedAssumption, InvalidScript):
+            self.is_abandoned = True
+        return picker.others()
+
+    def rule_choices(self) -> Sequence[RuleChoice]:
+        return [RuleChoice(name) for name in self._definitions.rules if self._may_call(name)]
+
+    def _may_call(self, name: str) -> bool:
+        """Return whether a rule's bundles have values, and its preconditions hold."""
+        if name in self._definitions.initializers:
+            return False
+        rule = self._definitions.rules[name]
+        if not all(self._arguments.bundles.drawable(each) for each in rule.bundles):
+            return False
+        return all(holds(self._machine, each, self._machine) for each in rule.preconditions)
+
+    def call(self, choice: RuleChoice) -> Sequence[RuleChoice] | None:
+        if RuleChoice(choice.rule) not in self.rule_choices():
+            return None
+        picker = _ArgumentPicker(choice.picks)
+        before = self._snapshot()
+        self._last_choice = choice
+        self._spans_before_last_call = len(self._execution.spans)
+        try:
+            with self._execution.calls.last_watched_call():
+                self._call(choice.rule, picker, choice.inside)
+            self.is_abandoned = is_same_snapshot(before, self._snapshot())
+        except (UnsatisfiedAssumption, InvalidScript):
+            self.is_abandoned = True
+        if not choice.inside:
+            return [RuleChoice(choice.rule, picks) for picks in picker.others()]
+        if log := self._log_of_last_call():
+            self.has_missed_injection |= len(log.injected) < len(choice.inside)
+        return []
+
+    def watch_next_call(self, on_last_injection: Callable[[], None]) -> None:
+        self._execution.calls.watch(on_last_injection)
+
+    def _log_of_last_call(self) -> RuleLog | None:
+        # It has no span if an argument had no value. The steps of invariants add further ones.
+        spans = self._execution.spans[self._spans_before_last_call :]
+        return spans[0].log if spans else None
+
+    def places_of_last_call(self) -> CallPlaces | None:
+        return self._list_places(only_repairs=False)
+
+    def repairs_of_last_call(self) -> CallPlaces | None:
+        return self._list_places(only_repairs=True)
+
+    def _list_places(self, *, only_repairs: bool) -> CallPlaces | None:
+        choice = self._last_choice
+        assert choice is not None
+        log = self._log_of_last_call()
+        if log is None or log.place_list is None:
+            return None
+        groups = [] if only_repairs else log.place_list.groups(choice.rule)
+        repairs = log.place_list.late_writes() + log.place_list.repairs()
+        is_procedure = self._definitions.rule_options[choice.rule].is_procedure
+        delays = log.place_list.delays()
+        return CallPlaces(
+            tuple(log.calls), groups, repairs, is_procedure, bool(log.failed_call), choice, delays
+        )
+
+    def select(self, actions: list[Action]) -> list[Action]:
+        select = self._execution.setup.select
+        return actions if select is None else select(actions)
+
+    def claimed_services(self) -> set[ObjectKey]:
+        functions = (each.function for each in self._execution.definitions.invariants)
+        return services_of_claims(functions, control_plane_of(self.run.state))
+
+    @property
+    def _claim_state(self) -> ClaimState:
+        return self._execution.test.state_of(ClaimState, self._machine)
+
+    def view_of_claims(self) -> Hashable | None:
+        return self._claim_state.view(self._execution)
+
+    def has_symmetric_claims(self) -> bool:
+        remembers_nothing = self.view_of_claims() == frozenset()
+        if not remembers_nothing or type(self.run.state) is not ControlPlane:
+            return False
+        return self._claim_state.is_symmetric
+
+    def count_skipped(self, actions: int) -> None:
+        self.skipped_actions = actions
+
+    def may_be_disturbed(self) -> bool:
+        state = self.run.state
+        may_operate = control_plane_of(state).user_operations_left > 0
+        rows = (row for row in self.rules if row.fault or may_operate)
+        return bool(self._definitions.rules) or any(row.allowed(state) for row in rows)
+
+    def waits_until(self) -> int:
+        return max(super().waits_until(), self._execution.own_invariants.last_deadline())
+
+    def open_deadlines(self) -> dict[str, int]:
+        return super().open_deadlines() | self._execution.own_invariants.open_deadlines()
+
+    def finish(self, is_single: bool) -> None:
+        # A check of the end must see the same recovery as when its script is replayed.
+        checks_the_end = judges_every_end(self._execution)
+        if checks_the_end or is_single:
+            with suppress(UnsatisfiedAssumption):  # longer timelines may satisfy it
+                end_run(self._execution, has_played_out=not checks_the_end)
+
+    def _snapshot(self) -> list[Any]:
+        """Return what a rule can change: the run, the bundles and the user's attributes."""
+        own = self._execution.users_attributes()
+        bundles = self._arguments.bundles.snapshot()
+        return [len(self.run.actions), bundles, copy_containers(own)]
+
+    def _call(self, name: str, picker: _ArgumentPicker, inside: tuple[Injection, ...] = ()) -> None:
+        strategies = self._definitions.rules[name].arguments
+        arguments = {key: self._pick(picker, each) for key, each in strategies.items()}
+        call_without_hypothesis(self._machine, RuleInvocation(name, {}, inside), arguments)
+        is_initializer = name in self._definitions.initializers
+        if picker.is_sample(MAX_INITIALIZER_COMBINATIONS if is_initializer else MAX_CALLS_PER_RULE):
+            totals_of_run(self._execution).user_code.add_sampled(name)
+
+    def _pick(self, picker: _ArgumentPicker, strategy: st.SearchStrategy[Any]) -> Argument:
+        arguments = self._arguments
+        if isinstance(strategy, Bundle):
+            return arguments.take(strategy, picker.choose(arguments.bundles.drawable(strategy)))
+        if type(strategy) is type(st.data()):
+            return data_argument(lambda drawn, label: self._pick(picker, drawn))
+        return arguments.repeat(strategy, picker.choose(example_records(strategy)))
