@@ -1,4 +1,4 @@
-"""Generates ``wavetank/programs/serve/protobuf_numbers.py``: Kubernetes' protobuf field numbers.
+"""Generates ``wavetank/http_api/protobuf_numbers.py``: Kubernetes' protobuf field numbers.
 
 The published OpenAPI schema does not include them, but Go binaries do: each struct field keeps its
 tag (``protobuf:"bytes,2,opt,name=spec"``) for reflection. Put a kubectl on PATH that is at least as
@@ -22,7 +22,7 @@ from pathlib import Path
 
 from wavetank.model.api.schema import openapi
 
-TARGET = Path(__file__).parents[1] / "wavetank/programs/serve/protobuf_numbers.py"
+TARGET = Path(__file__).parents[1] / "wavetank/http_api/protobuf_numbers.py"
 PACKAGES = {
     "k8s.io/apimachinery/pkg/apis/meta/v1": "meta/v1",
     "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1": "apiextensions/v1",

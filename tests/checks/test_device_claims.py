@@ -9,6 +9,7 @@ from wavetank.checks.rules.device_claims import check_device_claims
 from wavetank.cli import main
 from wavetank.core.extensions import invariants_for
 from wavetank.core.runs.run import Run
+from wavetank.http_api.handler import IncomingRequest, handle_request
 from wavetank.invariants.checker import Checker
 from wavetank.manifests import Manifests
 from wavetank.model.api.json_mapping import freeze
@@ -19,7 +20,6 @@ from wavetank.model.cluster.users import DeleteObject, Scale
 from wavetank.model.scheduler import devices
 from wavetank.model.scheduler.device_selectors import selects_device
 from wavetank.programs.serve.cluster import empty_cluster_config
-from wavetank.programs.serve.handler import IncomingRequest, handle_request
 from wavetank.programs.serve.session import Session
 
 GROUP, DRIVER = "resource.k8s.io", "gpu.example.com"

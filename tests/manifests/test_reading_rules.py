@@ -10,12 +10,12 @@ import yaml
 from wavetank.cli import main
 from wavetank.core.errors import BadInput
 from wavetank.core.files.input_files import MAX_FILE_BYTES, read_stream
+from wavetank.http_api.yaml_bodies import yaml_to_json
 from wavetank.manifests import read_manifests
 from wavetank.manifests.dump import read_dump
 from wavetank.manifests.fast_parser import UnsupportedSyntax, parse_items
 from wavetank.manifests.located_yaml import MAX_DOCUMENTS, parse_documents
 from wavetank.manifests.read import read_manifests_text
-from wavetank.programs.serve.yaml_bodies import yaml_to_json
 
 HEAD = "apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: settings\n"
 POD = """\

@@ -4,9 +4,9 @@ from contextlib import suppress
 
 import pytest
 
-from tests.programs.libraries.machines import Etcd
 from tests.stateful.apps import run_test
 from tests.stateful.concurrency.machines import machine_of
+from tests.stateful.libraries.machines import Etcd
 from wavetank.core.errors import InternalError
 from wavetank.invariants.invariant import InvariantViolation
 from wavetank.model.etcd import own_clients

@@ -4,5 +4,5 @@
 ``kubernetes`` runs the real controllers and scheduler (``hunt --real``), and ``etcd`` launches a
 real etcd. ``processes`` holds the child processes and sockets of all three.
 
-May import: ``core``, ``manifests``, ``search``, ``report`` and ``stateful``.
+May import: ``core``, ``manifests``, ``search``, ``report``, ``http_api`` and ``stateful``.
 """

@@ -63,7 +63,7 @@ PROGRAMS = AddOn(
     "real programs",
     modules="programs cli.confirm cli.install_kubernetes cli.operator* cli.real_hunt cli.serve",
     uses=f"""
-        {_FOUNDATION} search.causes search.shrinker search.timelines stateful
+        {_FOUNDATION} search.causes search.shrinker search.timelines stateful http_api
         checks.acceptance checks.known_findings search.generation search.scenarios
     """,
     offers={
@@ -73,7 +73,6 @@ PROGRAMS = AddOn(
         "programs.kubernetes.confirm": "confirm",
         "programs.kubernetes.machine_test": "run_machine",
         "programs.kubernetes.releases": "find_release KubernetesRelease",
-        "programs.libraries.servers": "address_named start_servers",
         "programs.operators.mocks": "has_mocks",
         "programs.serve.cluster": "serving Cluster",
     },

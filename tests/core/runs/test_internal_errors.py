@@ -20,9 +20,9 @@ from aetcd import rpc
 from hypothesis import strategies
 from hypothesis.stateful import invariant, rule
 
-from tests.programs.libraries.machines import Etcd, Kube
 from tests.stateful.apps import run_test
 from tests.stateful.concurrency.machines import config_map, machine_of, once
+from tests.stateful.libraries.machines import Etcd, Kube
 from tests.support.apart import run_pytest_in_fork
 from wavetank.core.defects.source_edit import SourceEdit, apply_edits
 from wavetank.core.errors import BadInput, InternalError, WeakPassWarning
@@ -32,7 +32,6 @@ from wavetank.core.runs.step_failures import InternalFinding, finding_for_error
 from wavetank.model.apiserver import server
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.program import ProgramError, start_program
-from wavetank.programs.libraries import etcd_service, kube_server
 from wavetank.stateful import EtcdMachine
 from wavetank.stateful.calls.failure_kinds import is_test_failure
 from wavetank.stateful.clients import etcd_client
@@ -40,6 +39,7 @@ from wavetank.stateful.execution.script_replay import rerun_script
 from wavetank.stateful.execution.watchers import Watchers
 from wavetank.stateful.explanation import shrinking
 from wavetank.stateful.guard.connections import Connections
+from wavetank.stateful.libraries import etcd_service, kube_server
 
 pytestmark = pytest.mark.slow
 

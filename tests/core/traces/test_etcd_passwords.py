@@ -6,8 +6,8 @@ from traceback import format_exception
 
 import pytest
 
-from tests.programs.libraries.machines import Etcd
 from tests.stateful.concurrency.machines import failure_of, replays
+from tests.stateful.libraries.machines import Etcd
 from tests.support.apart import run_pytest_in_fork
 from wavetank.core.errors import BadInput
 from wavetank.core.secrets.secret_texts import hide_in_message

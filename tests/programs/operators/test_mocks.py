@@ -21,6 +21,7 @@ from wavetank.cli import main
 from wavetank.core.errors import BadInput
 from wavetank.core.traces.replay import replay
 from wavetank.core.traces.trace_file import dump_trace, load_trace
+from wavetank.http_api.handler import IncomingRequest
 from wavetank.model.api.object_codec import decode_object
 from wavetank.model.assembled.served_cluster import complete_cluster_config
 from wavetank.model.cluster.config import KubeConfig
@@ -28,7 +29,6 @@ from wavetank.programs.operators.process.pod import OperatorPod
 from wavetank.programs.operators.simulation import OperatorSimulation
 from wavetank.programs.processes.connection import ServerConnection
 from wavetank.programs.serve.fault_schedule import FaultSchedule
-from wavetank.programs.serve.handler import IncomingRequest
 
 CONVERGES = "operator_converges_to_fault_free_state"
 EXEC = "/api/v1/namespaces/default/pods/db-0/exec"

@@ -6,11 +6,11 @@ import pytest
 
 from wavetank.core.traces.replay import replay
 from wavetank.core.traces.trace_file import dump_trace, read_trace
+from wavetank.http_api.handler import IncomingRequest, WatchStream, handle_request
 from wavetank.model.api.rbac import User, service_account_user
 from wavetank.model.apiserver import rbac
 from wavetank.model.apiserver.admission import pod_security
 from wavetank.programs.serve.cluster import empty_cluster_config
-from wavetank.programs.serve.handler import IncomingRequest, WatchStream, handle_request
 from wavetank.programs.serve.session import Session
 
 ROBOT = service_account_user("default", "robot")

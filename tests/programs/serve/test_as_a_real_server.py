@@ -7,15 +7,15 @@ from typing import Any
 
 import pytest
 
-from wavetank.model.api.quantity import canonical_quantity
-from wavetank.programs.serve.cluster import empty_cluster_config
-from wavetank.programs.serve.handler import (
+from wavetank.http_api.handler import (
     IncomingRequest,
     ServerResponse,
     WatchStream,
     handle_request,
 )
-from wavetank.programs.serve.json_path import first_match
+from wavetank.http_api.json_path import first_match
+from wavetank.model.api.quantity import canonical_quantity
+from wavetank.programs.serve.cluster import empty_cluster_config
 from wavetank.programs.serve.session import Session
 
 WEB = "/apis/apps/v1/namespaces/default/deployments/web?fieldManager=me"

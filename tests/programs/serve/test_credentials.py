@@ -13,8 +13,8 @@ from wavetank.core.servers.secret_path import new_secret_path
 from wavetank.core.traces.replay import replay
 from wavetank.core.traces.tokens import without_tokens
 from wavetank.core.traces.trace_file import read_trace
+from wavetank.http_api.tokens import TokenIssuer
 from wavetank.programs.serve import serving
-from wavetank.programs.serve.tokens import TokenIssuer
 
 MAPS = "/api/v1/namespaces/default/configmaps"
 SECRETS = "/api/v1/namespaces/default/secrets"

@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
+from wavetank.http_api.handler import IncomingRequest, ServerResponse, handle_request
 from wavetank.programs.serve.cluster import empty_cluster_config
-from wavetank.programs.serve.handler import IncomingRequest, ServerResponse, handle_request
 from wavetank.programs.serve.session import Session
 
 WEB = {"app": "web"}

@@ -11,10 +11,10 @@ from pathlib import Path
 import pytest
 from attrs import evolve
 
+from wavetank.http_api.handler import IncomingRequest, handle_request
 from wavetank.invariants.kube.oracle.pod_security import failed_controls
 from wavetank.model.api.object_codec import decode_object, prepare_for_storage
 from wavetank.programs.serve.cluster import empty_cluster_config
-from wavetank.programs.serve.handler import IncomingRequest, handle_request
 from wavetank.programs.serve.session import Session
 
 pytestmark = pytest.mark.slow

@@ -9,11 +9,11 @@ from pathlib import Path
 import pytest
 
 from tests.support.real_programs import require_program
+from wavetank.http_api import protobuf
+from wavetank.http_api.handler import IncomingRequest, handle_request
 from wavetank.model.api.kind_table import KIND_TABLE
 from wavetank.model.api.schema import openapi
-from wavetank.programs.serve import protobuf
 from wavetank.programs.serve.cluster import empty_cluster_config
-from wavetank.programs.serve.handler import IncomingRequest, handle_request
 from wavetank.programs.serve.session import Session
 
 TABLE = protobuf._struct_table()

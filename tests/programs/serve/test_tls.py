@@ -11,7 +11,8 @@ from tests.programs.serve.webhook_server import send_request
 from tests.support.real_programs import require_node_package, require_program
 from wavetank.cli import main
 from wavetank.core.errors import BadInput
-from wavetank.programs.serve import serving, tokens
+from wavetank.http_api import tokens
+from wavetank.programs.serve import serving
 
 MAPS = "/api/v1/namespaces/default/configmaps"
 ACCOUNTS = "/api/v1/namespaces/default/serviceaccounts"

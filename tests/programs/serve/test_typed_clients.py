@@ -11,13 +11,13 @@ from attrs import evolve
 
 from tests.programs.serve.test_protobuf_tables import envelope, field, varint
 from tests.selftest.conformance.known_differences import RECORDED, unexpected_differences
+from wavetank.http_api.handler import IncomingRequest, handle_request
+from wavetank.http_api.protobuf import _fields_by_number, decode_protobuf
 from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.schema.openapi import struct_name_of
 from wavetank.model.api.times import parse_time
 from wavetank.model.apiserver.release import V1_34
 from wavetank.programs.serve.cluster import empty_cluster_config
-from wavetank.programs.serve.handler import IncomingRequest, handle_request
-from wavetank.programs.serve.protobuf import _fields_by_number, decode_protobuf
 from wavetank.programs.serve.session import Session
 from wavetank.selftest.conformance.kubernetes.recording import read_recording
 from wavetank.selftest.conformance.kubernetes.replay import replay_sequence

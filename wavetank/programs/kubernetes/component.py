@@ -13,6 +13,7 @@ from time import monotonic
 
 from attrs import evolve
 
+from wavetank.http_api.handler import IncomingRequest, ServerResponse, handle_request
 from wavetank.invariants.statements import Symptom, attach_symptom
 from wavetank.model.apiserver.forwarding import to_http_response
 from wavetank.model.apiserver.rendering import failure_response
@@ -37,7 +38,6 @@ from wavetank.programs.kubernetes.volumes import convert_for_attach_detach, desc
 from wavetank.programs.processes.connection import ServerConnection
 from wavetank.programs.processes.listener import HttpListener
 from wavetank.programs.processes.process_group import ProcessGroup
-from wavetank.programs.serve.handler import IncomingRequest, ServerResponse, handle_request
 
 PendingRequest = tuple[ServerConnection, IncomingRequest]
 

@@ -11,10 +11,10 @@ from typing import Any
 
 from attrs import evolve
 
+from wavetank.http_api.handler import ServerResponse
 from wavetank.model.api.coordination import NODE_LEASE_NAMESPACE
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.semantic_types import ProcessName
-from wavetank.programs.serve.handler import ServerResponse
 
 NAMESPACE_CONTROLLER = "namespace-controller"
 

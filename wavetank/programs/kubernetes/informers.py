@@ -14,6 +14,12 @@ from functools import partial
 
 from attrs import define, evolve, field
 
+from wavetank.http_api.handler import (
+    IncomingRequest,
+    WatchStream,
+    encode_watch_events,
+    handle_request,
+)
 from wavetank.model.api.custom_resources import CustomResourceDefinition
 from wavetank.model.api.json_mapping import FrozenJson
 from wavetank.model.apiserver.atomic_runner import HandlerProgress, run_to_completion
@@ -28,12 +34,6 @@ from wavetank.model.semantic_types import ProcessName
 from wavetank.programs.kubernetes.programs import ATTACH_DETACH
 from wavetank.programs.kubernetes.volumes import convert_for_attach_detach
 from wavetank.programs.processes.connection import ServerConnection
-from wavetank.programs.serve.handler import (
-    IncomingRequest,
-    WatchStream,
-    encode_watch_events,
-    handle_request,
-)
 
 _REFLECTOR_QUERY = re.compile(r"[?&](watch=|resourceVersion=|limit=500)")
 _RESOURCE_EXPIRED_EVENT = WatchEvent(

@@ -11,6 +11,7 @@ from collections.abc import Mapping
 from typing import Any
 from urllib.parse import unquote
 
+from wavetank.http_api.handler import ServerResponse, error_response
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.custom_resources import (
     CustomResourceDefinition,
@@ -33,7 +34,6 @@ from wavetank.model.controllers.autoscaling.metrics import (
     usage_by_pod,
 )
 from wavetank.model.controllers.autoscaling.replicas import CPU_SAMPLE_WINDOW
-from wavetank.programs.serve.handler import ServerResponse, error_response
 
 CUSTOM_METRICS_CRD = CustomResourceDefinition(
     ObjectMeta("metricvalues.custom.metrics.k8s.io", ""),

@@ -16,6 +16,14 @@ from attrs import evolve
 from wavetank.core.runs.run import Run
 from wavetank.core.traces.record import build_trace
 from wavetank.core.traces.trace import Trace
+from wavetank.http_api.discovery import served_kinds
+from wavetank.http_api.handler import (
+    IncomingRequest,
+    ServerResponse,
+    WatchStream,
+    error_response,
+    handle_request,
+)
 from wavetank.invariants.evaluation import Finding
 from wavetank.invariants.served.final_state import (
     IGNORED_KINDS,
@@ -44,7 +52,6 @@ from wavetank.programs.operators.request_text import (
 )
 from wavetank.programs.operators.user_operations import MERGE_PATCH, UserOperation
 from wavetank.programs.serve.cluster import with_unlimited_faults
-from wavetank.programs.serve.discovery import served_kinds
 from wavetank.programs.serve.fault_schedule import (
     HISTORY_CATEGORY,
     READ_CATEGORY,
@@ -59,13 +66,6 @@ from wavetank.programs.serve.faults import (
     lagging_server,
     request_pattern,
     touch_object,
-)
-from wavetank.programs.serve.handler import (
-    IncomingRequest,
-    ServerResponse,
-    WatchStream,
-    error_response,
-    handle_request,
 )
 from wavetank.programs.serve.session import SPARE_SERVER_LAGS, Session
 

@@ -21,9 +21,9 @@ from urllib.parse import parse_qsl
 from attrs import evolve, frozen
 
 from wavetank.core.modules.extras import require_package
+from wavetank.http_api.handler import IncomingRequest, ServerResponse, error_response
 from wavetank.programs.operators.timer_queue import TimerQueue
 from wavetank.programs.processes.connection import ServerConnection
-from wavetank.programs.serve.handler import IncomingRequest, ServerResponse, error_response
 
 EXEC_PATH = re.compile(r"/api/v1/namespaces/([^/]+)/pods/([^/]+)/exec")
 

@@ -15,10 +15,10 @@ from typing import Any
 
 from attrs import define
 
+from wavetank.http_api.handler import IncomingRequest, ServerResponse, WatchStream
 from wavetank.invariants.statements import Symptom, attach_symptom, generalize_field_path
 from wavetank.model.api.json_text import parse_json_object
 from wavetank.programs.operators.request_text import describe_error, resource_of
-from wavetank.programs.serve.handler import IncomingRequest, ServerResponse, WatchStream
 
 FUTILE_RETRY_THRESHOLD = 3
 """Attempts, with no change in between, that show that a request is retried in vain."""

@@ -12,6 +12,7 @@ from collections.abc import Collection, Iterator, Sequence
 from typing import Any, NamedTuple
 
 from wavetank.core.algorithms.relations import reachable
+from wavetank.http_api.discovery import served_kinds
 from wavetank.invariants.served.final_state import object_name
 from wavetank.invariants.served.fresh_start import kind_of_entry
 from wavetank.invariants.statements import Symptom, facts_of, symptom_of
@@ -20,7 +21,6 @@ from wavetank.model.cluster.config import KubeConfig
 from wavetank.programs.operators.interface import OperatorRun
 from wavetank.programs.operators.spec_edits import patched_values
 from wavetank.programs.operators.user_operations import UserOperation
-from wavetank.programs.serve.discovery import served_kinds
 from wavetank.programs.serve.fault_schedule import (
     HISTORY_CATEGORY,
     USER_CATEGORY,

@@ -17,6 +17,12 @@ from attrs import evolve
 
 from wavetank.core.errors import BadInput, short_repr
 from wavetank.core.extensions.validation import error_location, relative_filename
+from wavetank.http_api.handler import (
+    IncomingRequest,
+    ServerResponse,
+    error_response,
+    handle_request,
+)
 from wavetank.invariants.served.final_state import StateEntries, mock_entries
 from wavetank.invariants.statements import Symptom, attach_symptom, copy_facts
 from wavetank.model.cluster.cluster import ControlPlane
@@ -41,12 +47,6 @@ from wavetank.programs.serve.fault_schedule import (
     WRITE_CATEGORY,
     InjectedFault,
     inapplicable_faults,
-)
-from wavetank.programs.serve.handler import (
-    IncomingRequest,
-    ServerResponse,
-    error_response,
-    handle_request,
 )
 
 if TYPE_CHECKING:

@@ -13,6 +13,9 @@ from collections.abc import Iterable, Iterator
 from functools import cached_property
 from typing import Any, NamedTuple
 
+from wavetank.http_api.access import stored_rbac_policy
+from wavetank.http_api.discovery import served_kinds
+from wavetank.http_api.handler import ServerResponse, WatchStream
 from wavetank.model.api.json_text import parse_json_object
 from wavetank.model.api.object_codec import encode_object
 from wavetank.model.apiserver.rbac import AccessAttributes, RbacPolicy
@@ -20,9 +23,6 @@ from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.operators import OPERATOR_CLIENT_NAME
 from wavetank.programs.operators.manager import operator_user
-from wavetank.programs.serve.access import stored_rbac_policy
-from wavetank.programs.serve.discovery import served_kinds
-from wavetank.programs.serve.handler import ServerResponse, WatchStream
 from wavetank.programs.serve.session import Session
 
 _FORBIDDEN_MESSAGE = re.compile(

@@ -6,6 +6,8 @@ import re
 from collections.abc import Callable
 from typing import Any
 
+from wavetank.http_api.discovery import served_kinds
+from wavetank.http_api.handler import IncomingRequest, ServerResponse, WatchStream
 from wavetank.invariants.served.final_state import (
     IGNORED_KINDS,
     object_name,
@@ -37,9 +39,7 @@ from wavetank.programs.operators.request_text import (
 )
 from wavetank.programs.operators.secret_values import SecretValues
 from wavetank.programs.operators.user_operations import UserOperation
-from wavetank.programs.serve.discovery import served_kinds
 from wavetank.programs.serve.fault_schedule import InjectedFault
-from wavetank.programs.serve.handler import IncomingRequest, ServerResponse, WatchStream
 from wavetank.programs.serve.session import Session
 
 MIN_HEARTBEAT_INTERVAL_S = 0.9

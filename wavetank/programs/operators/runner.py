@@ -19,6 +19,7 @@ from typing import Any
 from attrs import evolve, frozen
 
 from wavetank.core.errors import BadInput
+from wavetank.http_api.handler import BadRequestError, IncomingRequest
 from wavetank.programs.operators.fork_server import ForkServer
 from wavetank.programs.operators.interface import OperatorExitError, OperatorRunner
 from wavetank.programs.operators.interface import OperatorRun as OperatorRun
@@ -33,7 +34,6 @@ from wavetank.programs.operators.simulation import RESTART_DELAY_S, OperatorSimu
 from wavetank.programs.operators.user_operations import UserOperation
 from wavetank.programs.processes.connection import ServerConnection
 from wavetank.programs.serve.fault_schedule import FaultSchedule
-from wavetank.programs.serve.handler import BadRequestError, IncomingRequest
 
 MAX_WARNINGS = 200
 """Maximum number of operator warnings that are kept."""

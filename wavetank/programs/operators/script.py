@@ -22,6 +22,7 @@ from attrs import frozen
 
 from wavetank.core.errors import BadInput, did_you_mean, errors_at, short_repr
 from wavetank.core.files.format_versions import IMPLICIT_FORMAT_VERSION, check_format_version
+from wavetank.http_api.discovery import collection_path, served_kinds
 from wavetank.manifests.located_yaml import (
     LocatedValue,
     non_breaking_space_hint,
@@ -34,7 +35,6 @@ from wavetank.model.api.kind_table import Kind
 from wavetank.model.api.object_codec import encode_object
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.programs.operators.user_operations import Operations, Scenario, UserOperation
-from wavetank.programs.serve.discovery import collection_path, served_kinds
 
 SCRIPT_VERSION = 1
 

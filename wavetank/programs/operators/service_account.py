@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from functools import cache
 
+from wavetank.http_api.tokens import TokenIssuer
 from wavetank.programs.operators.process import certificates
-from wavetank.programs.serve.tokens import TokenIssuer
 
 SERVICE_ACCOUNT_DIR = "/var/run/secrets/kubernetes.io/serviceaccount"
 SERVICE_ACCOUNT_NOTE = "supplied: the service account's token, ca.crt and namespace in {}"

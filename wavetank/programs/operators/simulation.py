@@ -13,6 +13,7 @@ from http import HTTPStatus
 from typing import Any
 
 from wavetank.core.errors import BadInput
+from wavetank.http_api.handler import IncomingRequest, WatchStream, encode_watch_events
 from wavetank.model.apiserver.watching import WatchEvent
 from wavetank.model.assembled.served import INITIAL_CLOCK_TIME
 from wavetank.model.cluster.clock import PassTime
@@ -38,7 +39,6 @@ from wavetank.programs.serve.fault_schedule import (
 )
 from wavetank.programs.serve.fault_schedule import USER_CATEGORY as USERS
 from wavetank.programs.serve.faults import crash_component, faults_for_absent_components
-from wavetank.programs.serve.handler import IncomingRequest, WatchStream, encode_watch_events
 
 NETWORK_LATENCY_S = 0.001
 """One-way network latency, in seconds."""

@@ -17,6 +17,7 @@ from wavetank.core.algorithms.round_robin import interleave
 from wavetank.core.errors import BadInput
 from wavetank.core.secrets.passwords import map_passwords
 from wavetank.core.secrets.secret_annotations import REDACTED
+from wavetank.http_api.discovery import collection_path, served_kinds
 from wavetank.invariants.own.exemptions import RETAINED_KINDS, RUN_ONCE_KINDS
 from wavetank.invariants.served.final_state import object_name
 from wavetank.model.api.custom_resources import CustomResource, CustomResourceDefinition
@@ -35,7 +36,6 @@ from wavetank.programs.operators.spec_edits import (
     spec_edits,
     without_indexes,
 )
-from wavetank.programs.serve.discovery import collection_path, served_kinds
 
 MAX_EDIT_SCENARIOS = 6
 """Number of edits that are tested first. The others are minor scenarios."""

@@ -9,8 +9,8 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from wavetank.programs.serve.handler import IncomingRequest, ServerResponse
-from wavetank.programs.serve.wire import (
+from wavetank.http_api.handler import IncomingRequest, ServerResponse
+from wavetank.http_api.wire import (
     RequestParser,
     encode_chunk,
     encode_head,

@@ -12,11 +12,11 @@ from secrets import compare_digest
 from attrs import evolve
 
 from wavetank.core.servers.secret_path import new_secret_path, target_below
+from wavetank.http_api.handler import BadRequestError, IncomingRequest, error_response
 from wavetank.programs.processes.connection import RequestHandler, ServerConnection
 from wavetank.programs.processes.host_loopback import LoopbackRelay
 from wavetank.programs.processes.tls import OptionalTls, TlsContextFactory
 from wavetank.programs.serve.cross_origin import cross_origin_refusal_reason
-from wavetank.programs.serve.handler import BadRequestError, IncomingRequest, error_response
 from wavetank.programs.serve.server import HOST
 
 

@@ -12,14 +12,14 @@ from collections.abc import Awaitable, Callable
 from time import monotonic
 from typing import Protocol
 
-from wavetank.programs.serve.handler import (
+from wavetank.http_api.handler import (
     BadRequestError,
     IncomingRequest,
     ServerResponse,
     WatchStream,
     error_response,
 )
-from wavetank.programs.serve.wire import (
+from wavetank.http_api.wire import (
     RequestParser,
     encode_chunk,
     encode_response,

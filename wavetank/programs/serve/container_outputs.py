@@ -39,9 +39,9 @@ class ContainerCreatedObjects:
         names = set(_OBJECT_NAME.findall(" ".join(_command_and_env_strings(pod))))
         if not names:
             return
+        from wavetank.http_api.access import stored_rbac_policy
         from wavetank.model.apiserver.authorization import impersonated_user  # slow to import
         from wavetank.model.apiserver.rbac import AccessAttributes
-        from wavetank.programs.serve.access import stored_rbac_policy
 
         account = string_field(pod.spec.rest, "serviceAccountName") or "default"
         user = impersonated_user(service_account_username(namespace, account), [])

@@ -16,15 +16,7 @@ from time import monotonic
 from attrs import evolve
 
 from wavetank.core.servers.secret_path import new_secret_path, target_below
-from wavetank.model.apiserver.admission.recorded_replies import PendingWebhookCall, WebhookReply
-from wavetank.model.apiserver.rendering import HttpResponse
-from wavetank.model.apiserver.watching import WatchEvent
-from wavetank.model.cluster.clients import Call
-from wavetank.programs.serve.connections import Connection, ResponseOrStream
-from wavetank.programs.serve.cross_origin import cross_origin_refusal_reason
-from wavetank.programs.serve.fault_schedule import FaultSchedule
-from wavetank.programs.serve.faults import FaultInjector
-from wavetank.programs.serve.handler import (
+from wavetank.http_api.handler import (
     BadRequestError,
     IncomingRequest,
     ServerResponse,
@@ -34,6 +26,15 @@ from wavetank.programs.serve.handler import (
     from_model_response,
     handle_request,
 )
+from wavetank.http_api.tokens import TokenIssuer
+from wavetank.model.apiserver.admission.recorded_replies import PendingWebhookCall, WebhookReply
+from wavetank.model.apiserver.rendering import HttpResponse
+from wavetank.model.apiserver.watching import WatchEvent
+from wavetank.model.cluster.clients import Call
+from wavetank.programs.serve.connections import Connection, ResponseOrStream
+from wavetank.programs.serve.cross_origin import cross_origin_refusal_reason
+from wavetank.programs.serve.fault_schedule import FaultSchedule
+from wavetank.programs.serve.faults import FaultInjector
 from wavetank.programs.serve.session import Session
 from wavetank.programs.serve.time_mode import (
     BOOKMARK_INTERVAL_S,
@@ -44,7 +45,6 @@ from wavetank.programs.serve.time_mode import (
     PENDING_TIMER_IDLE_LIMIT_S,
     TimeMode,
 )
-from wavetank.programs.serve.tokens import TokenIssuer
 from wavetank.programs.serve.webhook_calls import (
     WatchEventConverter,
     WebhookCaller,

@@ -14,6 +14,7 @@ from urllib.parse import unquote
 
 from attrs import evolve
 
+from wavetank.http_api.handler import ServerResponse
 from wavetank.model.api.custom_resources import CustomResourceDefinition
 from wavetank.model.api.json_mapping import freeze, thaw
 from wavetank.model.api.json_text import parse_json_object, to_canonical_json
@@ -33,7 +34,6 @@ from wavetank.model.apiserver.watching import WatchEvent
 from wavetank.model.cluster.clients import WEBHOOK_TRIAL, Call, open_client_watches
 from wavetank.model.cluster.cluster import CLIENTS_PROCESS
 from wavetank.model.cluster.webhook_trials import WebhookNeeded
-from wavetank.programs.serve.handler import ServerResponse
 from wavetank.programs.serve.session import Session
 
 _WEBHOOK_CONFIGURATION_KINDS = (

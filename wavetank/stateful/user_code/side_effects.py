@@ -303,7 +303,7 @@ def _package(module: str) -> str:
 
 
 def _reject_programs(module: str) -> None:
-    if module.startswith("wavetank.programs."):
+    if module.startswith(("wavetank.programs.", "wavetank.stateful.libraries.")):
         raise _Unwatchable("the machine runs other programs")
 
 

@@ -19,10 +19,10 @@ from wavetank.core.errors import BadInput
 
 pytest.importorskip("h11", reason="pip install h11")
 
+from wavetank.http_api.handler import ServerResponse
 from wavetank.programs.processes import go_clock as clock
 from wavetank.programs.processes.listener import HttpListener
 from wavetank.programs.processes.process_group import ProcessGroup
-from wavetank.programs.serve.handler import ServerResponse
 
 URL = "http://127.0.0.1:1"
 START = 1_000_000_000  # 2001-09-09 01:46:40 UTC

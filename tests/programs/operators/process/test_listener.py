@@ -10,8 +10,8 @@ from urllib.request import ProxyHandler, Request, build_opener
 import pytest
 
 from tests.support.clock import HANG_SECONDS
+from wavetank.http_api.handler import ServerResponse
 from wavetank.programs.processes.listener import HttpListener
-from wavetank.programs.serve.handler import ServerResponse
 
 
 def echo(talk, request):

@@ -19,6 +19,10 @@ from typing import Any
 from attrs import evolve, frozen
 
 from wavetank.core.errors import BadInput
+from wavetank.http_api.discovery import served_kinds
+from wavetank.http_api.handler import IncomingRequest, ServerResponse, WatchStream
+from wavetank.http_api.negotiation import JSON_MEDIA_TYPE
+from wavetank.http_api.protobuf import ProtobufDecodeError, decode_protobuf
 from wavetank.model.apiserver.watching import WatchEvent
 from wavetank.model.cluster.clients import Call
 from wavetank.programs.operators.cluster import OperatorCluster
@@ -39,12 +43,8 @@ from wavetank.programs.operators.simulation import (
 from wavetank.programs.operators.user_operations import UserOperation
 from wavetank.programs.processes.connection import ServerConnection
 from wavetank.programs.processes.process_group import ProcessGroup
-from wavetank.programs.serve.discovery import served_kinds
 from wavetank.programs.serve.fault_schedule import FaultSchedule, InjectedFault
 from wavetank.programs.serve.faults import OTHER_CLIENT, request_pattern
-from wavetank.programs.serve.handler import IncomingRequest, ServerResponse, WatchStream
-from wavetank.programs.serve.negotiation import JSON_MEDIA_TYPE
-from wavetank.programs.serve.protobuf import ProtobufDecodeError, decode_protobuf
 
 MAX_EXITS = 5
 """Number of exits after the faults have stopped at which the operator stays down."""

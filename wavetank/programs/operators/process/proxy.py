@@ -9,6 +9,12 @@ import ssl
 from functools import partial
 from pathlib import Path
 
+from wavetank.http_api.handler import (
+    BadRequestError,
+    IncomingRequest,
+    ServerResponse,
+    error_response,
+)
 from wavetank.programs.operators.mock_calls import with_absolute_url
 from wavetank.programs.operators.mocks import HTTP, has_mock_on_host, has_mocks
 from wavetank.programs.operators.process.certificates import ca_certificate_pem, server_tls_context
@@ -16,12 +22,6 @@ from wavetank.programs.operators.simulation import OperatorSimulation
 from wavetank.programs.processes.connection import ServerConnection
 from wavetank.programs.processes.listener import HttpListener
 from wavetank.programs.processes.tls import OptionalTls
-from wavetank.programs.serve.handler import (
-    BadRequestError,
-    IncomingRequest,
-    ServerResponse,
-    error_response,
-)
 from wavetank.programs.serve.server import HOST
 
 _CA_BUNDLE_ENV_VARS = (

@@ -16,6 +16,7 @@ from typing import Any
 from weakref import WeakKeyDictionary
 
 from wavetank.core.errors import BadInput
+from wavetank.http_api.handler import IncomingRequest, error_response
 from wavetank.invariants.statements import Symptom, attach_symptom
 from wavetank.model.apiserver.routes import parse_api_path
 from wavetank.programs.operators.lifecycle import UPGRADE_OPERATION
@@ -26,7 +27,6 @@ from wavetank.programs.operators.request_text import describe_target, describe_w
 from wavetank.programs.operators.user_operations import UserOperation
 from wavetank.programs.processes.connection import ServerConnection
 from wavetank.programs.serve.fault_schedule import FAILOVER, FaultSchedule
-from wavetank.programs.serve.handler import IncomingRequest, error_response
 
 SUCCESSOR_WRITE_DELAY_S = 3.0
 """Seconds for which the successor's writes wait, if the former leader still runs."""

@@ -12,6 +12,7 @@ from itertools import pairwise
 from math import inf
 from typing import Any
 
+from wavetank.http_api.handler import IncomingRequest
 from wavetank.invariants.served.final_state import object_name
 from wavetank.model.assembled.served import INITIAL_CLOCK_TIME
 from wavetank.model.cluster.observed import ApiEvent
@@ -40,7 +41,6 @@ from wavetank.programs.operators.simulation import (
 from wavetank.programs.operators.time_limit import is_time_limit_reached
 from wavetank.programs.processes.connection import ServerConnection
 from wavetank.programs.processes.go_clock import GO_RUNTIME_ENV, UncontrollableError
-from wavetank.programs.serve.handler import IncomingRequest
 
 RECOVERY_TIMEOUT_S = 3600
 """Simulated seconds after the last user operation in which the operator may reach its end."""

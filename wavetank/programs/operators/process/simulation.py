@@ -12,6 +12,7 @@ from time import monotonic, time
 from typing import Any
 
 from wavetank.core.errors import BadInput
+from wavetank.http_api.handler import IncomingRequest, ServerResponse, WatchStream
 from wavetank.programs.operators.lifecycle import format_duration
 from wavetank.programs.operators.process.idle_meter import IdleMeter
 from wavetank.programs.operators.process.replicas import ReplicatedRun
@@ -28,7 +29,6 @@ from wavetank.programs.operators.time_limit import is_time_limit_reached
 from wavetank.programs.operators.user_operations import UserOperation
 from wavetank.programs.serve.fault_schedule import USER_CATEGORY, InjectedFault
 from wavetank.programs.serve.faults import request_pattern
-from wavetank.programs.serve.handler import IncomingRequest, ServerResponse, WatchStream
 
 POLL_INTERVAL_S = 0.02
 IDLE_BEFORE_TIME_JUMP_S = 0.03

@@ -8,9 +8,13 @@ from collections import deque
 from http import HTTPStatus
 from typing import Any, NoReturn
 
-from wavetank.programs.libraries.calls import Calls, Outcome
-from wavetank.programs.libraries.etcd_json import Message
-from wavetank.programs.libraries.etcd_service import (
+from wavetank.http_api.handler import IncomingRequest, ServerResponse
+from wavetank.http_api.wire import encode_chunk, encode_response, encode_stream_head
+from wavetank.stateful.calls.concurrency.peers import Peer
+from wavetank.stateful.execution.execution import Execution
+from wavetank.stateful.libraries.calls import Calls, Outcome
+from wavetank.stateful.libraries.etcd_json import Message
+from wavetank.stateful.libraries.etcd_service import (
     KEEP_ALIVE,
     VERSION,
     WATCH,
@@ -18,12 +22,8 @@ from wavetank.programs.libraries.etcd_service import (
     Status,
     failure,
 )
-from wavetank.programs.libraries.etcd_streams import serve_call
-from wavetank.programs.libraries.http_requests import read_request
-from wavetank.programs.serve.handler import IncomingRequest, ServerResponse
-from wavetank.programs.serve.wire import encode_chunk, encode_response, encode_stream_head
-from wavetank.stateful.calls.concurrency.peers import Peer
-from wavetank.stateful.execution.execution import Execution
+from wavetank.stateful.libraries.etcd_streams import serve_call
+from wavetank.stateful.libraries.http_requests import read_request
 
 _METHODS = {
     "kv/range": "KV/Range",

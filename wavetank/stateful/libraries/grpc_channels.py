@@ -8,7 +8,7 @@ from typing import Any, Self
 
 import grpc
 
-from wavetank.programs.libraries.grpc_calls import CANCELLED, OK, ClientEnd, Method
+from wavetank.stateful.libraries.grpc_calls import CANCELLED, OK, ClientEnd, Method
 
 LIST_ITERATORS: tuple[type[Iterable[Any]], ...] = (list, tuple, type(iter([])), type(iter(())))
 """Requests of these types are all there at once, so no thread or task has to wait for them."""

@@ -23,7 +23,7 @@ def read_address(machine: ModelMachine[Any], name: str) -> str:
             return own.__get__(machine) if hasattr(own, "__get__") else own  # type: ignore[no-any-return]
     execution = machine._wavetank
     require_extra(f"self.{name}", "libraries")
-    from wavetank.programs.libraries.servers import address_named
+    from wavetank.stateful.libraries.servers import address_named
 
     if not execution.setup.has_address:
         execution.uses.require(Use.ADDRESS)  # a search then starts again, with a server

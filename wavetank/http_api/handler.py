@@ -18,6 +18,19 @@ from urllib.parse import unquote
 from attrs import evolve, frozen
 
 from wavetank.core.errors import BadInput
+from wavetank.http_api import discovery, openapi
+from wavetank.http_api.access import compute_review_status, effective_user, stored_rbac_policy
+from wavetank.http_api.cells import Column
+from wavetank.http_api.columns import columns_of
+from wavetank.http_api.negotiation import (
+    AGGREGATED_DISCOVERY_KIND,
+    JSON_MEDIA_TYPE,
+    ResponseFormat,
+    negotiate_format,
+)
+from wavetank.http_api.protobuf import ProtobufDecodeError, decode_protobuf
+from wavetank.http_api.tables import to_partial_metadata, to_table
+from wavetank.http_api.tokens import TokenIssuer
 from wavetank.model.api.custom_resources import CustomResourceDefinition
 from wavetank.model.api.json_mapping import FrozenJson, freeze, thaw
 from wavetank.model.api.json_text import parse_json_object
@@ -33,19 +46,6 @@ from wavetank.model.cluster.clients import Call
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.identity_cache import IdentityKey
-from wavetank.programs.serve import discovery, openapi
-from wavetank.programs.serve.access import compute_review_status, effective_user, stored_rbac_policy
-from wavetank.programs.serve.cells import Column
-from wavetank.programs.serve.columns import columns_of
-from wavetank.programs.serve.negotiation import (
-    AGGREGATED_DISCOVERY_KIND,
-    JSON_MEDIA_TYPE,
-    ResponseFormat,
-    negotiate_format,
-)
-from wavetank.programs.serve.protobuf import ProtobufDecodeError, decode_protobuf
-from wavetank.programs.serve.tables import to_partial_metadata, to_table
-from wavetank.programs.serve.tokens import TokenIssuer
 
 METHODS = ("GET", "HEAD", "POST", "PUT", "PATCH", "DELETE")
 HEALTH_PATHS = ("/healthz", "/livez", "/readyz")
@@ -414,7 +414,7 @@ def _decode_body(request: IncomingRequest) -> str:
         and parse_json_object(text) is None
     ):
         # Imported here because it is rarely needed and slow to import.
-        from wavetank.programs.serve.yaml_bodies import yaml_to_json
+        from wavetank.http_api.yaml_bodies import yaml_to_json
 
         try:
             text = yaml_to_json(text)

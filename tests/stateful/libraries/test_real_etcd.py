@@ -10,8 +10,8 @@ import pytest
 from aetcd import rpc
 from google.protobuf.json_format import MessageToDict
 
-from tests.programs.libraries.machines import Etcd, encoded, open_response, request
 from tests.stateful.concurrency.machines import machine_of, summary_of
+from tests.stateful.libraries.machines import Etcd, encoded, open_response, request
 from wavetank.programs.etcd.server import find_binary, run_etcd
 
 pytestmark = pytest.mark.slow

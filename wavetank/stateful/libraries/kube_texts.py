@@ -6,6 +6,7 @@ import json
 from collections.abc import Iterator, Sequence
 from typing import Any
 
+from wavetank.http_api.handler import IncomingRequest, ServerResponse
 from wavetank.invariants.plurals import format_count, join_first
 from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.json_text import parse_json_object
@@ -14,7 +15,6 @@ from wavetank.model.apiserver.last_applied import LAST_APPLIED_ANNOTATION
 from wavetank.model.apiserver.options import parse_query
 from wavetank.model.apiserver.rbac import AccessAttributes
 from wavetank.model.apiserver.watching import WatchEvent
-from wavetank.programs.serve.handler import IncomingRequest, ServerResponse
 from wavetank.stateful.calls.concurrency.call_texts import MAX_LISTED
 
 MAX_VALUE_LENGTH = 120

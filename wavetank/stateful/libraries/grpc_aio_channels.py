@@ -9,8 +9,8 @@ from typing import Any, Self
 
 import grpc
 
-from wavetank.programs.libraries.grpc_calls import CANCELLED, OK, ClientEnd, Method
-from wavetank.programs.libraries.grpc_channels import LIST_ITERATORS, BaseChannel
+from wavetank.stateful.libraries.grpc_calls import CANCELLED, OK, ClientEnd, Method
+from wavetank.stateful.libraries.grpc_channels import LIST_ITERATORS, BaseChannel
 
 CALLS_USERS_FUNCTIONS = True
 """It waits on the library's event loop, whose time is simulated."""

@@ -39,8 +39,8 @@ def _intercepting(real_class: type[Any]) -> type[Any]:
 
 
 def _simulated_channel(*, is_async: bool) -> Any:
-    from wavetank.programs.libraries.grpc_aio_channels import AsyncChannel
-    from wavetank.programs.libraries.grpc_channels import Channel
+    from wavetank.stateful.libraries.grpc_aio_channels import AsyncChannel
+    from wavetank.stateful.libraries.grpc_channels import Channel
 
     return AsyncChannel() if is_async else Channel()
 

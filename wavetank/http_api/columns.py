@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from wavetank.programs.serve.cells import (
+from wavetank.http_api.cells import (
     AGE_COLUMN,
     NAME_COLUMN,
     NONE,
@@ -41,7 +41,7 @@ from wavetank.programs.serve.cells import (
     subjects_column,
     text_column,
 )
-from wavetank.programs.serve.json_path import first_match
+from wavetank.http_api.json_path import first_match
 from wavetank.report.kubectl.ages import format_age
 from wavetank.report.kubectl.pod_cells import (
     format_pod_ready,

@@ -8,21 +8,7 @@ from functools import partial
 from math import inf
 from typing import Any, TypeAlias
 
-from wavetank.model.api.json_text import parse_json_object
-from wavetank.model.api.kind_table import KINDS
-from wavetank.model.apiserver.rbac import AccessAttributes
-from wavetank.programs.libraries.calls import Calls, Outcome
-from wavetank.programs.libraries.http_requests import read_request
-from wavetank.programs.libraries.kube_backend import TIMED_OUT, RunBackend
-from wavetank.programs.libraries.kube_texts import (
-    attributes_of,
-    describe_request,
-    describe_response,
-    describe_target,
-)
-from wavetank.programs.libraries.kube_uses import use_of
-from wavetank.programs.libraries.kube_watches import DroppedEvents, ServedWatch
-from wavetank.programs.serve.handler import (
+from wavetank.http_api.handler import (
     UNSUPPORTED_SUBRESOURCES,
     IncomingRequest,
     ServerResponse,
@@ -30,11 +16,25 @@ from wavetank.programs.serve.handler import (
     from_model_response,
     handle_request,
 )
-from wavetank.programs.serve.wire import encode_response
+from wavetank.http_api.wire import encode_response
+from wavetank.model.api.json_text import parse_json_object
+from wavetank.model.api.kind_table import KINDS
+from wavetank.model.apiserver.rbac import AccessAttributes
 from wavetank.stateful.calls.concurrency.peers import Peer
 from wavetank.stateful.clients.kubectl.requests import inform_admission
 from wavetank.stateful.clients.network import SLOW_FAILURE_SECONDS, events_get_through
 from wavetank.stateful.execution.execution import Execution
+from wavetank.stateful.libraries.calls import Calls, Outcome
+from wavetank.stateful.libraries.http_requests import read_request
+from wavetank.stateful.libraries.kube_backend import TIMED_OUT, RunBackend
+from wavetank.stateful.libraries.kube_texts import (
+    attributes_of,
+    describe_request,
+    describe_response,
+    describe_target,
+)
+from wavetank.stateful.libraries.kube_uses import use_of
+from wavetank.stateful.libraries.kube_watches import DroppedEvents, ServedWatch
 from wavetank.stateful.pass_warnings import note_gap
 
 Answer: TypeAlias = Outcome[ServerResponse | WatchStream]

@@ -10,10 +10,10 @@ from urllib.parse import urlsplit
 import pytest
 from hypothesis.stateful import rule
 
-from tests.programs.libraries.machines import CONFIG_MAPS, Etcd, Kube, request
 from tests.stateful.apps import run_test
 from tests.stateful.concurrency import machines
 from tests.stateful.concurrency.machines import failure_of, replays, summary_of
+from tests.stateful.libraries.machines import CONFIG_MAPS, Etcd, Kube, request
 from wavetank.core.errors import BadInput
 from wavetank.stateful import procedure
 from wavetank.stateful.pass_warnings import NothingTested, WeakPassWarning
@@ -148,6 +148,6 @@ def test_a_request_outside_a_procedure_is_refused():
 
 def test_the_error_without_h11_names_the_extra(monkeypatch):
     monkeypatch.setitem(sys.modules, "h11", None)
-    monkeypatch.setitem(sys.modules, "wavetank.programs.libraries.etcd_gateway", None)  # imports it
+    monkeypatch.setitem(sys.modules, "wavetank.stateful.libraries.etcd_gateway", None)  # imports it
     with pytest.raises(BadInput, match=r"pip install 'wavetank\[libraries\]'"):
         summary_of(lambda self: self.put("a", "1"), Etcd)

@@ -8,7 +8,6 @@ import pytest
 from hypothesis.stateful import invariant
 from kubernetes import client, config, dynamic, watch
 
-from tests.programs.libraries.machines import Kube
 from tests.stateful.apps import counterexample
 from tests.stateful.concurrency.machines import (
     brief,
@@ -17,6 +16,7 @@ from tests.stateful.concurrency.machines import (
     machine_of,
     summary_of,
 )
+from tests.stateful.libraries.machines import Kube
 from wavetank.core.traces.trace_file import dump_trace, load_trace
 from wavetank.report.focus import EventRanker
 from wavetank.report.folded_steps import format_folded_steps

@@ -7,6 +7,8 @@ from math import inf
 from typing import NamedTuple
 
 from wavetank.core.traces.places import WatchBreak
+from wavetank.http_api.handler import WatchStream, encode_watch_events
+from wavetank.http_api.wire import encode_chunk, encode_stream_head
 from wavetank.model.apiserver.watching import Watch, WatchEvent, expired_event, next_events
 from wavetank.model.cluster.clients import (
     Bookmark,
@@ -17,12 +19,10 @@ from wavetank.model.cluster.clients import (
     open_client_watches,
 )
 from wavetank.model.cluster.cluster import CLIENTS_PROCESS
-from wavetank.programs.libraries.calls import BROKEN_CONNECTION, Calls, Outcome
-from wavetank.programs.libraries.kube_backend import RunBackend
-from wavetank.programs.libraries.kube_texts import describe_events
-from wavetank.programs.serve.handler import WatchStream, encode_watch_events
-from wavetank.programs.serve.wire import encode_chunk, encode_stream_head
 from wavetank.stateful.clients.network import watch_break
+from wavetank.stateful.libraries.calls import BROKEN_CONNECTION, Calls, Outcome
+from wavetank.stateful.libraries.kube_backend import RunBackend
+from wavetank.stateful.libraries.kube_texts import describe_events
 
 
 class DroppedEvents:

@@ -12,14 +12,14 @@ from functools import partial
 from math import inf
 from typing import Any, NamedTuple
 
-from wavetank.programs.libraries.calls import Calls
-from wavetank.programs.libraries.etcd_json import Message
-from wavetank.programs.libraries.etcd_service import EtcdService, Status
-from wavetank.programs.libraries.etcd_streams import serve_call
 from wavetank.stateful.calls.concurrency.peers import Peer
 from wavetank.stateful.calls.user_clock import present_execution
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.guard.simulated_address import request_outside_procedure
+from wavetank.stateful.libraries.calls import Calls
+from wavetank.stateful.libraries.etcd_json import Message
+from wavetank.stateful.libraries.etcd_service import EtcdService, Status
+from wavetank.stateful.libraries.etcd_streams import serve_call
 
 OK = Status("OK", "")
 CANCELLED = Status("CANCELLED", "Locally cancelled by application!")

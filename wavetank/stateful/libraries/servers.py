@@ -1,4 +1,4 @@
-"""What the core needs: the addresses, and the servers behind them while a procedure runs."""
+"""The addresses of a test, and the servers behind them while a procedure runs."""
 
 from __future__ import annotations
 
@@ -8,12 +8,12 @@ from importlib.util import find_spec
 from typing import Any
 
 from wavetank.core.modules.extras import require_extra
-from wavetank.programs.libraries.grpc_patches import patch_grpc
 from wavetank.stateful.calls.concurrency.runtime import Runtime
 from wavetank.stateful.calls.user_clock import patches_of_test
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.guard.default_cluster import without_proxies
 from wavetank.stateful.guard.simulated_address import kubeconfig_file, server_port, server_url
+from wavetank.stateful.libraries.grpc_patches import patch_grpc
 
 
 def address_named(name: str) -> str:
@@ -32,10 +32,10 @@ def start_servers(execution: Execution[Any], runtime: Runtime) -> None:
     runtime.patches.enter_context(without_proxies())
     # Both need the extra, and Raft is slow to import.
     if execution.time.raft_schedule is None:
-        from wavetank.programs.libraries.kube_server import KubeServer
+        from wavetank.stateful.libraries.kube_server import KubeServer
 
         runtime.listen(server_port(), KubeServer(execution).serve)
     else:
-        from wavetank.programs.libraries.etcd_gateway import serve_gateway
+        from wavetank.stateful.libraries.etcd_gateway import serve_gateway
 
         runtime.listen(server_port(), partial(serve_gateway, execution))

@@ -15,9 +15,9 @@ import pytest
 from aetcd import rpc
 from grpc import insecure_channel
 
-from tests.programs.libraries.machines import Etcd, encoded, request
 from tests.stateful.concurrency import machines
 from tests.stateful.concurrency.machines import brief, failure_of, interruptions, summary_of
+from tests.stateful.libraries.machines import Etcd, encoded, request
 from wavetank.core.errors import BadInput
 from wavetank.report.terminal import format_steps
 

@@ -16,15 +16,18 @@ from wavetank.model.etcd.watch_stream import (
     WatchResponse,
     is_start_revision_rejected,
 )
-from wavetank.programs.libraries.calls import BROKEN_CONNECTION, Outcome
-from wavetank.programs.libraries.etcd_json import (
+from wavetank.stateful.calls.concurrency.call_texts import describe_response
+from wavetank.stateful.clients import etcd_client
+from wavetank.stateful.clients.etcd_client import EtcdError, EtcdWatch
+from wavetank.stateful.libraries.calls import BROKEN_CONNECTION, Outcome
+from wavetank.stateful.libraries.etcd_json import (
     MalformedMessage,
     Message,
     decode_request,
     encode_reply,
     field_of,
 )
-from wavetank.programs.libraries.etcd_service import (
+from wavetank.stateful.libraries.etcd_service import (
     WATCH,
     EtcdService,
     Status,
@@ -32,9 +35,6 @@ from wavetank.programs.libraries.etcd_service import (
     printable,
     status_of,
 )
-from wavetank.stateful.calls.concurrency.call_texts import describe_response
-from wavetank.stateful.clients import etcd_client
-from wavetank.stateful.clients.etcd_client import EtcdError, EtcdWatch
 
 _Responses: TypeAlias = Outcome[list[WatchResponse] | Status]
 

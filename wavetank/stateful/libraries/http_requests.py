@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from wavetank.programs.libraries.calls import Calls
-from wavetank.programs.serve.handler import BadRequestError, IncomingRequest
-from wavetank.programs.serve.wire import RequestParser, encode_response
+from wavetank.http_api.handler import BadRequestError, IncomingRequest
+from wavetank.http_api.wire import RequestParser, encode_response
+from wavetank.stateful.libraries.calls import Calls
 
 _HTTP2_PREFACE = b"PRI * HTTP/2"
 

@@ -5,12 +5,12 @@ import json
 import pytest
 from hypothesis.stateful import invariant
 
-from tests.programs.libraries.machines import CONFIG_MAPS, Kube
 from tests.stateful.concurrency.machines import failure_of, once, replays, summary_of
+from tests.stateful.libraries.machines import CONFIG_MAPS, Kube
 from wavetank import ConfigMap, FrozenMap, KubeConfig, ObjectMeta, Pod, evolve
 from wavetank.model.api.meta import OwnerReference
 from wavetank.model.apiserver.rbac import AccessAttributes
-from wavetank.programs.libraries.kube_uses import use_of
+from wavetank.stateful.libraries.kube_uses import use_of
 from wavetank.stateful.uses import NO_USE, Use
 
 pytestmark = pytest.mark.slow

@@ -9,8 +9,8 @@ from functools import partial
 
 import pytest
 
-from tests.programs.libraries.machines import Etcd
 from tests.stateful.concurrency.machines import once
+from tests.stateful.libraries.machines import Etcd
 
 pytestmark = pytest.mark.slow
 

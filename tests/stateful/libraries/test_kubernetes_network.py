@@ -7,8 +7,8 @@ from itertools import product
 
 import pytest
 
-from tests.programs.libraries.machines import CONFIG_MAPS, Kube
 from tests.stateful.concurrency.machines import brief, failure_of, interruptions, once, summary_of
+from tests.stateful.libraries.machines import CONFIG_MAPS, Kube
 from wavetank import ControlPlaneConfig
 
 pytestmark = pytest.mark.slow

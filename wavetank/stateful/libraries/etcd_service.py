@@ -22,8 +22,11 @@ from wavetank.model.etcd.lease_requests import (
 from wavetank.model.etcd.own_clients import OwnRequest
 from wavetank.model.etcd.requests import Compact, DeleteRange, Put, Range, Txn, is_read_only
 from wavetank.model.semantic_types import MemberId
-from wavetank.programs.libraries.calls import Calls, Outcome
-from wavetank.programs.libraries.etcd_json import (
+from wavetank.stateful.calls.concurrency.call_texts import describe_response
+from wavetank.stateful.clients.etcd_client import EtcdClient, EtcdError
+from wavetank.stateful.guard.simulated_address import server_url
+from wavetank.stateful.libraries.calls import Calls, Outcome
+from wavetank.stateful.libraries.etcd_json import (
     MalformedMessage,
     Message,
     bytes_of,
@@ -31,9 +34,6 @@ from wavetank.programs.libraries.etcd_json import (
     decode_request,
     encode_reply,
 )
-from wavetank.stateful.calls.concurrency.call_texts import describe_response
-from wavetank.stateful.clients.etcd_client import EtcdClient, EtcdError
-from wavetank.stateful.guard.simulated_address import server_url
 
 VERSION = "3.5.1"
 """The version of the etcd with which the tests compare these answers."""

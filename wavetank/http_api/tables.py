@@ -9,10 +9,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+from wavetank.http_api.cells import Column
+from wavetank.http_api.negotiation import ResponseFormat
 from wavetank.model.api.conversion import convert_to_storage_version
 from wavetank.model.json_data import JsonObject
-from wavetank.programs.serve.cells import Column
-from wavetank.programs.serve.negotiation import ResponseFormat
 
 
 def _partial_metadata(data: Mapping[str, Any], version: str) -> JsonObject:

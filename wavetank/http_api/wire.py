@@ -10,7 +10,7 @@ from http import HTTPStatus
 
 import h11
 
-from wavetank.programs.serve.handler import (
+from wavetank.http_api.handler import (
     BadRequestError,
     IncomingRequest,
     ServerResponse,

@@ -18,10 +18,10 @@ from typing import Any
 
 from attrs import frozen
 
+from wavetank.http_api.protobuf_numbers import NUMBERS
 from wavetank.model.api.quantity import NotAQuantity
 from wavetank.model.api.schema import openapi
 from wavetank.model.api.times import format_time
-from wavetank.programs.serve.protobuf_numbers import NUMBERS
 
 MAGIC_PREFIX = b"k8s\0"
 MAX_DEPTH = 100
