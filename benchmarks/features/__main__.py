@@ -1,11 +1,14 @@
 """CPU time and peak memory of each feature, as a user runs it. Linux only.
 
-    python -m benchmarks.features [FEATURE ...] [--size 1] [--against PYTHON] [--limit 150]
+    python -m benchmarks.features [FEATURE ...] [--size 1] [--against PYTHON] [--limit 900]
 
 ``--size`` multiplies each input: its Services, hosts, clients, resources or seconds. Tests have one
 job, seed 1 and no search for fixes. With ``--against``, each run starts together with one of
 another checkout's interpreter, so that both meet the same load, and its line ends with their ratio.
 A run is ended after ``--limit`` CPU-seconds. The exit code is 1 if a verdict is not as expected.
+
+The name ``slow-set`` stands for five passing tests whose procedures take long to search. After
+several ratios, the last line has their geometric mean.
 """
 
 import argparse
@@ -16,10 +19,11 @@ import sys
 from contextlib import ExitStack
 from functools import partial
 from pathlib import Path
+from statistics import geometric_mean
 from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
-from benchmarks.features.inputs import FEATURES
+from benchmarks.features.inputs import FEATURES, SETS
 
 
 class Measurement(NamedTuple):
@@ -67,25 +71,31 @@ def measure(feature, args):
 
 
 def main():
-    parser = argparse.ArgumentParser(usage=__doc__, epilog=f"features: {', '.join(FEATURES)}")
+    choices = ", ".join([*FEATURES, *SETS])
+    parser = argparse.ArgumentParser(usage=__doc__, epilog=f"features: {choices}")
     parser.add_argument("features", nargs="*", metavar="FEATURE")
     parser.add_argument("--size", type=int, default=1)
     parser.add_argument("--against", metavar="PYTHON")
-    parser.add_argument("--limit", type=int, default=150)
+    parser.add_argument("--limit", type=int, default=900)
     parser.add_argument("--verbose", action="store_true", help="show the output of each run")
     args = parser.parse_args()
-    for name in set(args.features) - FEATURES.keys():
-        parser.error(f"unknown feature {name}; choose from {', '.join(FEATURES)}")
+    names = [name for given in args.features for name in SETS.get(given, [given])]
+    for name in set(names) - FEATURES.keys():
+        parser.error(f"unknown feature {name}; choose from {choices}")
     has_surprise = False
-    for name in args.features or FEATURES:
+    ratios = []
+    for name in names or FEATURES:
         feature = FEATURES[name]
         ours, *others = measure(feature, args)
         line = f"{name:28} {ours.describe(feature.exit_code)}"
         for theirs in others:
             line += f"; the other {theirs.describe(feature.exit_code)}"
-            line += f"; ratio {ours.seconds / theirs.seconds:.2f}"
+            ratios.append(ours.seconds / theirs.seconds)
+            line += f"; ratio {ratios[-1]:.2f}"
         print(line, flush=True)
         has_surprise |= ours.exit_code != feature.exit_code
+    if len(ratios) > 1:
+        print(f"geometric mean of {len(ratios)} ratios: {geometric_mean(ratios):.2f}")
     sys.exit(has_surprise)
 
 

@@ -220,6 +220,199 @@ class Machine(RunbookMachine):
     return with_test("RunbookMachine, procedure", source)
 
 
+def spread_web(replicas):
+    """Yield the Deployment ``web``, whose pods cannot share a node."""
+    labels = {"app": "web"}
+    apart = {"topologyKey": "kubernetes.io/hostname", "labelSelector": {"matchLabels": labels}}
+    affinity = {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [apart]}}
+    container = {"name": "web", "image": "web:1", "readinessProbe": {"tcpSocket": {"port": 8080}}}
+    pod = {"affinity": affinity, "containers": [container]}
+    template = {"metadata": {"labels": labels}, "spec": pod}
+    spec = {"replicas": replicas, "selector": {"matchLabels": labels}, "template": template}
+    yield document("apps/v1", "Deployment", "web", spec=spec)
+
+
+def restart_pods(size, *, is_correct):
+    """The bug: the script deletes a pod while only one other is ready."""
+    replicas = size + 2
+    source = f"""
+import time
+
+from kubernetes import client
+
+
+def is_ready(pod):
+    conditions = {{each.type: each.status for each in pod.status.conditions or ()}}
+    return conditions.get("Ready") == "True" and not pod.metadata.deletion_timestamp
+
+
+def ready_pods(api):
+    pods = api.list_namespaced_pod("default", label_selector="app=web").items
+    return [pod.metadata.name for pod in pods if is_ready(pod)]
+
+
+class Machine(RunbookMachine):
+    manifests = "k8s/"
+    faults = {{"crash_node": 1}}
+
+    @invariant()
+    def one_pod_serves(self):
+        assert self.state.serving_pods("web")
+
+    @procedure
+    def restart_pods(self):
+        api = client.CoreV1Api(client.ApiClient(client.Configuration(host=self.api_url)))
+        for name in ready_pods(api):
+            deadline = time.monotonic() + 300
+            while len(ready_pods(api)) < {replicas if is_correct else 2}:
+                if time.monotonic() > deadline:
+                    return
+                time.sleep(2)
+            try:
+                api.delete_namespaced_pod(name, "default")
+            except client.ApiException as error:
+                if error.status != 404:
+                    raise
+"""
+    return with_test("RunbookMachine, procedure", source, spread_web(replicas))
+
+
+def kubectl_runbook(size, *, is_correct):
+    """The bug: after a kill, the script leaves the node cordoned that it was draining."""
+    replicas = size + 2
+    source = f"""
+class Machine(RunbookMachine):
+    manifests = "k8s/"
+    faults = {{"crash_node": 1}}
+    drained = ()
+
+    @invariant()
+    def one_pod_serves(self):
+        assert self.state.serving_pods("web")
+
+    def wait_until_healthy(self):
+        return self.run_until(lambda state: len(state.ready_pods("web")) == {replicas}, within=300)
+
+    @procedure(restart_after=15)
+    def empty_nodes(self):
+        if self.drained and {is_correct}:
+            self.kubectl.uncordon(self.drained[-1])
+        if not self.wait_until_healthy():
+            return
+        nodes = [f"n{{number + 1}}" for number in range({size + 1})]
+        for node in nodes:
+            if node in self.drained:
+                continue
+            self.drained += (node,)
+            self.kubectl.drain(node)
+            self.run_for(10)
+            is_healthy = self.wait_until_healthy()
+            self.kubectl.uncordon(node)
+            if not is_healthy:
+                return
+        assert not any(self.state.get("Node", node).spec.unschedulable for node in nodes)
+"""
+    return with_test("RunbookMachine, procedure", source, spread_web(replicas))
+
+
+def two_pollers(size, *, is_correct):
+    """The bug: a worker claims a job without the resourceVersion that it has read."""
+    source = f"""
+import time
+
+from kubernetes import client
+
+JOBS = [f"job{{number}}" for number in range({3 * size})]
+
+
+def work(api, name, done):
+    while True:
+        queue = api.read_namespaced_config_map("queue", "default")
+        waiting = [job for job, worker in queue.data.items() if not worker]
+        if waiting:
+            claim = {{"data": {{waiting[0]: name}}}}
+            if {is_correct}:
+                claim["metadata"] = {{"resourceVersion": queue.metadata.resource_version}}
+            try:
+                api.patch_namespaced_config_map("queue", "default", claim)
+                done.append(waiting[0])
+            except client.ApiException as error:
+                if error.status != 409:
+                    raise
+        time.sleep(2)
+
+
+class Machine(RunbookMachine):
+    built_in_rules = False
+
+    @procedure
+    def two_workers(self):
+        api = client.CoreV1Api(client.ApiClient(client.Configuration(host=self.api_url)))
+        queue = {{"metadata": {{"name": "queue"}}, "data": dict.fromkeys(JOBS, "")}}
+        api.create_namespaced_config_map("default", queue)
+        done = []
+        self.concurrently(lambda: work(api, "a", done), lambda: work(api, "b", done), stop_after=60)
+        assert len(done) == len(set(done))
+"""
+    return with_test("RunbookMachine, procedure", source)
+
+
+def etcd_library(size, *, is_correct):
+    """The bug: a worker trusts the thread that refreshes its lock, and does not fence its write."""
+    source = f"""
+    def deposit(self):
+        address = urlsplit(self.etcd_url)
+        etcd = etcd3gw.client(host=address.hostname, port=address.port, timeout=3)
+        lock = etcd.lock("account", ttl=10)
+        while not try_to_acquire(lock):
+            time.sleep(2)
+        is_done = threading.Event()
+        threading.Thread(target=keep_alive, args=(lock, is_done), daemon=True).start()
+        balance = int(etcd.get("balance")[0])
+        time.sleep(5)
+        is_holder = {{"key": encode(lock.key), "target": "VALUE", "value": encode(lock.uuid)}}
+        put = {{"request_put": {{"key": encode("balance"), "value": encode(str(balance + 10))}}}}
+        checks = [is_holder] if {is_correct} else []
+        reply = etcd.transaction({{"compare": checks, "success": [put]}})
+        is_done.set()
+        lock.release()
+        return 10 if reply.get("succeeded") else 0
+
+    @procedure
+    def deposits(self):
+        self.etcd_client().put("balance", "0")
+        paid = self.concurrently(*[self.deposit] * {size + 1})
+        assert int(self.etcd_client().get("balance").kvs[0].value) == sum(paid)
+"""
+    helpers = """
+import base64
+import threading
+import time
+from urllib.parse import urlsplit
+
+import etcd3gw
+from etcd3gw.exceptions import Etcd3Exception
+
+
+def encode(text):
+    return base64.b64encode(text.encode()).decode()
+
+
+def try_to_acquire(lock):
+    try:
+        return lock.acquire()
+    except Etcd3Exception:  # the new lease has already ended
+        return False
+
+
+def keep_alive(lock, is_done):
+    while not is_done.wait(3):
+        lock.refresh()
+
+"""
+    return with_test("EtcdMachine, procedure", helpers + ETCD_MACHINE + source)
+
+
 def sites(size):
     replicas = {"type": "integer", "minimum": 1, "maximum": 9}
     spec = {"type": "object", "required": ["replicas"], "properties": {"replicas": replicas}}
@@ -307,10 +500,24 @@ FEATURES = {
     ),
     "client-library": Feature(client_library),
     "library-with-fault": Feature(library_with_fault),
+    **with_failing_twin("restart-pods", restart_pods),
+    **with_failing_twin("kubectl-runbook", kubectl_runbook),
+    **with_failing_twin("two-pollers", two_pollers),
+    **with_failing_twin("etcd-library", etcd_library),
     "long-lease": Feature(long_lease),
     "api-client": Feature(api_client),
     "bit-flip": Feature(bit_flip, exit_code=1),
     "check": Feature(shop_manifests, command="wavetank check k8s/ --jobs 1 --no-patch"),
     "feasible": Feature(shop_with_nodes, command="wavetank feasible k8s/ --lose 1"),
     "serve": Feature(shop_manifests, command="wavetank serve k8s/ -- true"),
+}
+
+SETS = {
+    "slow-set": (
+        "restart-pods-passes",
+        "kubectl-runbook-passes",
+        "two-pollers-passes",
+        "etcd-library-passes",
+        "library-with-fault",
+    ),
 }
