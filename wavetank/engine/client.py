@@ -11,13 +11,18 @@ from attrs import frozen
 from wavetank.core.runs.run import Run
 from wavetank.core.runs.step_cache import StepCache
 from wavetank.engine.setups import Setups
+from wavetank.engine.turns import Engine
 from wavetank.search.assumptions.assumptions import Assumptions, AssumptionSpace
 from wavetank.search.climb.nearness import Measure
-from wavetank.search.timelines.search import TimelineSearch
 from wavetank.search.timelines.target import TimelineTarget
+from wavetank.search.timelines.timeline import Timeline
+from wavetank.search.timelines.visits import Visit, VisitResult
 
 Play: TypeAlias = Callable[[TimelineTarget], None]
 """Plays one timeline on a new target."""
+
+PassedElsewhere: TypeAlias = Callable[[Visit, StepCache], VisitResult | None]
+"""Returns the result of a visit that a worker has passed, or None if the caller must play it."""
 
 
 class Failure(Protocol):
@@ -34,9 +39,11 @@ class Failure(Protocol):
 ETCD_SCALE = 2.5
 """The small steps of a timeline over a replicated etcd, for each of one without: Raft needs many.
 
-It scales the first turns, the corners and the climb, which would otherwise end after one or two
-timelines. The large limits stay, because they bound the time of a pass.
+It scales the first turns and the corners, which would otherwise end after one or two timelines.
 """
+
+SAMPLE_STEPS = 1.5
+"""The work that the samples of timelines share, as a multiple of ``SearchBudget.steps``."""
 
 F = TypeVar("F", bound=Failure)
 F_co = TypeVar("F_co", bound=Failure, covariant=True)
@@ -47,18 +54,20 @@ class TimelineOutcome(Generic[F]):
     """How a search has ended. All fields are None if no timeline failed.
 
     ``failing_timeline`` is the text of the one that ended in the ``failure``, or in ``bad_input``.
+    A search also gives that ``timeline`` itself.
     """
 
     failing_timeline: str | None = None
     failure: F | None = None
     bad_input: Exception | None = None
+    timeline: Timeline | None = None
 
 
 @frozen
 class SearchBudget:
     """How far a search goes.
 
-    - ``steps``: the unit of its step limits (see ``STAGE_SHARES``).
+    - ``steps``: the unit of the limits on its single disturbances (see ``STAGE_SHARES``).
     - ``max_disturbances``: the most disturbances in a timeline.
     - ``varies``: whether it tries other durations and placements, and larger sets than pairs.
     - ``reduces``: whether it may begin on a slice of the cluster.
@@ -67,12 +76,9 @@ class SearchBudget:
       only under the assumptions that this function yields.
     - ``measures``: what shows that a timeline is near a failure. Without any, it does not climb.
     - ``scale``: the factor for the limits that are meant for a few timelines (see ``ETCD_SCALE``).
-    - ``inside_steps``: the step limit for faults inside rules under the luckiest assumptions. The
-      other assumptions share as many.
-    - ``repair_steps``: that limit for ending those faults early.
     - ``reads_only_etcd``: whether its claims and options allow the slice for claims about etcd.
     - ``tests_only_controllers``: whether they allow the slice for the user's controllers.
-    - ``has_procedure``: whether the injections are what the test is about, and so come early.
+    - ``has_procedure``: whether the injections are what the test is about, and so have a core.
     """
 
     steps: int
@@ -83,8 +89,6 @@ class SearchBudget:
     only_singles_under: Callable[[AssumptionSpace], Iterable[Assumptions]] | None = None
     measures: tuple[Measure, ...] = tuple(Measure)
     scale: float = 1
-    inside_steps: float = 0
-    repair_steps: float = 0
     reads_only_etcd: bool = False
     tests_only_controllers: bool = False
     has_procedure: bool = False
@@ -93,21 +97,19 @@ class SearchBudget:
 class Client(Protocol[F_co]):
     """A cluster with its disturbances and claims, on which timelines can be played.
 
+    - ``engine``: plays its searches, and has the budget for their samples.
     - ``input_errors``: the exceptions of :meth:`play` that are mistakes in the user's input.
     - ``has_patterns``: whether a claim is about every object that matches a pattern.
     """
 
     budget: SearchBudget
+    engine: Engine
     input_errors: tuple[type[Exception], ...]
     has_patterns: bool
 
     @property
     def setups(self) -> Setups[Any]:
         """The cluster under each of the assumptions."""
-
-    @property
-    def steps_played(self) -> int:
-        """The steps of the timelines that were counted."""
 
     def play(
         self, play: Play, known: StepCache, assumptions: Assumptions, is_counted: bool = False
@@ -117,7 +119,5 @@ class Client(Protocol[F_co]):
         ``is_counted`` says that it belongs to what a pass has covered.
         """
 
-    def workers(
-        self, search: TimelineSearch, is_counted: bool
-    ) -> AbstractContextManager[Callable[[], None]]:
-        """Return a function that advances the search by the timelines that pass elsewhere."""
+    def workers(self, is_counted: bool) -> AbstractContextManager[PassedElsewhere]:
+        """Let other processes play the engine's upcoming timelines during the block."""

@@ -14,16 +14,16 @@ from wavetank.core.runs.run import Run
 from wavetank.core.runs.step_cache import StepCache
 from wavetank.core.variants.restrictions import Restrictions
 from wavetank.core.variants.warm_ups import WarmUps
-from wavetank.engine.client import Play, SearchBudget
+from wavetank.engine.client import SAMPLE_STEPS, PassedElsewhere, Play, SearchBudget
 from wavetank.engine.setup import Setup
 from wavetank.engine.setups import Setups
+from wavetank.engine.turns import Engine
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant
 from wavetank.manifests.inventory.startup_times import ObservedStartup
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Model
 from wavetank.search.assumptions.assumptions import LUCKIEST, VARIABLE, Assumptions, AssumptionSpace
-from wavetank.search.timelines.search import TimelineSearch
 from wavetank.search.timelines.target import TimelineTarget, Violated
 
 
@@ -72,7 +72,7 @@ class ClusterClient:
         new_target: Callable[[Run[Any], StepCache], TimelineTarget] = TimelineTarget,
     ) -> None:
         self.setups, self.budget, self.new_target = Setups(lambda: setup), budget, new_target
-        self.steps_played = 0
+        self.engine = Engine(SAMPLE_STEPS * budget.steps)
 
     def play(
         self, play: Play, known: StepCache, assumptions: Assumptions, is_counted: bool = False
@@ -83,12 +83,7 @@ class ClusterClient:
             play(target)
         except Violated:
             return RunFailure(target)
-        finally:
-            if is_counted:
-                self.steps_played += len(target.run.actions) - len(start.actions)
         return None
 
-    def workers(
-        self, search: TimelineSearch, is_counted: bool
-    ) -> AbstractContextManager[Callable[[], None]]:
-        return nullcontext(lambda: None)
+    def workers(self, is_counted: bool) -> AbstractContextManager[PassedElsewhere]:
+        return nullcontext(lambda visit, known: None)

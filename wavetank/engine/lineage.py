@@ -1,49 +1,61 @@
-"""Plays the sets of three or more disturbances that the lineage of the claims suggests."""
+"""Offers the sets of three or more disturbances that the lineage of the claims suggests."""
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from functools import partial
+from typing import Any
 
 from wavetank.core.output.brief import detail, joined, with_brief
 from wavetank.engine.client import Client, F, TimelineOutcome
 from wavetank.engine.coverage import COMBINATIONS, Coverage
-from wavetank.engine.thresholds import with_fewest_assumptions
-from wavetank.engine.timelines import first_failure, outcome_of
+from wavetank.engine.search_order import SearchOrder
+from wavetank.engine.timelines import TimelinePlayer, outcome_of
+from wavetank.engine.turns import HEAD_START, Offer, Search
 from wavetank.invariants.plurals import format_count
 from wavetank.search.assumptions.assumptions import LUCKIEST
 from wavetank.search.lineage.search import MIN_DISTURBANCES, LineageSearch
 from wavetank.search.timelines.search import SearchStage
 
-BRIEF_SHARE = 0.04
-"""The step limit for sets of three, as a share of the steps of the earlier timelines."""
+SHARE_OF_TRIPLES = 0.2
+"""The engine's share for sets of three. A test that allows larger ones has asked for them."""
+
+SHARE_OF_LARGER_SETS = 0.7
+
+FIRST_SETS = 4
+"""Number of sets that are played whatever they cost, because the first only find support."""
 
 MARGIN_DISTURBANCES = 2
 """How many disturbances more than ``max_disturbances`` the search for a margin may use."""
 
-
-def search_deeper(client: Client[F], coverage: Coverage) -> TimelineOutcome[F]:
-    """Search beyond pairs, after those have passed, and add what was played to the coverage."""
-    setups, steps, size = client.setups, client.budget.steps, client.budget.max_disturbances
-    coverage.lineage = coverage.margins = ()
-    if size >= MIN_DISTURBANCES:
-        limit = steps if size > MIN_DISTURBANCES else min(BRIEF_SHARE * client.steps_played, steps)
-        slow = filter(setups.can_start, setups.space.timings()[:1])
-        searches = [LineageSearch(limit, size, each) for each in (LUCKIEST, *slow)]
-        for search in searches:
-            if (outcome := first_failure(client, search, is_counted=True)).failing_timeline:
-                return with_fewest_assumptions(client, outcome)
-            if search.is_exhausted and search.largest < MIN_DISTURBANCES:
-                break  # no set is larger than a pair, however slow the containers are
-        _add_to_summary(coverage, searches)
-    if client.budget.wants_margins:
-        return _search_margin(client, LineageSearch(steps, size + MARGIN_DISTURBANCES), coverage)
-    return TimelineOutcome()
+_TITLE = "larger sets"
 
 
-def _add_to_summary(coverage: Coverage, searches: list[LineageSearch]) -> None:
+def add_larger_sets(client: Client[Any], order: SearchOrder[Any]) -> list[LineageSearch]:
+    """Let the searches beyond pairs take turns with the timelines, and return them."""
+    size = client.budget.max_disturbances
+    if size < MIN_DISTURBANCES or order.space is None:
+        return []
+    searches = [LineageSearch(size, each) for each in (LUCKIEST, *order.space.timings()[:1])]
+
+    def offers(search: LineageSearch) -> Iterator[Offer[Any] | None]:
+        # If no set is larger than a pair, that is so however slow the containers are.
+        while search is not searches[0] and searches[0].largest < MIN_DISTURBANCES:
+            yield None
+        if client.setups.can_start(search.timeline.assumptions):
+            yield from order.player.guided(search, lambda: search.sets < FIRST_SETS)
+
+    share = SHARE_OF_LARGER_SETS if size > MIN_DISTURBANCES else SHARE_OF_TRIPLES
+    order.searches += (Search(_TITLE, offers(each), share, HEAD_START) for each in searches)
+    return searches
+
+
+def add_larger_sets_to_summary(coverage: Coverage, searches: list[LineageSearch]) -> None:
+    """Say what those searches have played, once they have passed."""
     titles = zip(("beyond pairs", "beyond pairs, with slow start-up"), searches, strict=False)
     coverage.lineage = tuple(f"{title}: {_describe(each)}" for title, each in titles if each.sets)
-    sets, largest = sum(each.sets for each in searches), max(each.largest for each in searches)
+    sets = sum(each.sets for each in searches)
+    largest = max((each.largest for each in searches), default=0)
     if coverage.scope is not None and largest >= MIN_DISTURBANCES:
         coverage.scope.sampled.append(
             with_brief(f"{format_count(sets, 'set')} of up to {largest} disturbances", COMBINATIONS)
@@ -51,11 +63,13 @@ def _add_to_summary(coverage: Coverage, searches: list[LineageSearch]) -> None:
         coverage.scope.largest_set = largest
 
 
-def _search_margin(
-    client: Client[F], search: LineageSearch, coverage: Coverage
-) -> TimelineOutcome[F]:
+def search_margin(client: Client[F], coverage: Coverage) -> TimelineOutcome[F]:
     """Report a failing set that is too large to fail the test. Return one that is not."""
-    if (outcome := first_failure(client, search, is_counted=False)).failing_timeline is None:
+    search = LineageSearch(client.budget.max_disturbances + MARGIN_DISTURBANCES)
+    player = TimelinePlayer(client, is_counted=False)
+    offers = player.guided(search, lambda: search.sets < FIRST_SETS)
+    outcome = player.play([Search(_TITLE, offers, SHARE_OF_LARGER_SETS)])
+    if outcome.failing_timeline is None:
         if search.sets:
             text = f"no failing set was found in {_describe(search)}"
             brief = f"sampled combinations of up to {search.largest} faults or operations pass"

@@ -88,7 +88,7 @@ class _Survey:
             return {UNDISTURBED}
         search = new_timeline_search(self._client, assumptions, only_singles=True)
         failing = set()
-        for play in search.continue_until(SearchStage.SINGLES):
+        for play in search:
             outcome = outcome_of(self._client, search, partial(self._play, play))
             self.kinds[kind := self._kind_of(search.timeline)] = None
             if outcome.failing_timeline is not None:

@@ -2,16 +2,14 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from contextvars import ContextVar
 from time import monotonic
 
 from wavetank.core.interrupts.signals import sigterm_as_interrupt
-from wavetank.core.output.brief import briefly, joined, with_brief
+from wavetank.core.output.brief import detail, joined
 from wavetank.core.output.status_line import status_line_of_test
-from wavetank.invariants.plurals import format_count
 
 SECONDS_BEFORE_PROGRESS = 2.0
 """A shorter test shows no progress."""
@@ -31,25 +29,16 @@ class _Progress:
         self._prefix = prefix
         self._show: Callable[[str], None] | None = None
         self.covered: dict[str, str] = {}
-        self.other_searches: Counter[str] = Counter()
-        self.count_search: Callable[[], Counter[str]] = Counter
-
-    def _describe_total(self) -> str:
-        total = self.other_searches + self.count_search()
-        if not total:
-            return ""
-        text = f"{total['played']:,} of {total.total():,} possible runs; "
-        return with_brief(text, format_count(total["played"], "run"))
+        self.processes = ""
 
     def show(self, describe: Callable[[], str]) -> None:
         if monotonic() < self._due:
             return
         self._show = self._show or self._stack.enter_context(status_line_of_test())
         began = monotonic()
-        total = self._describe_total()
-        text = total + describe()
+        text = describe()
         self._due = began + max(REFRESH_SECONDS, (monotonic() - began) / MAX_TIME_SHARE)
-        self._show(with_brief(self._prefix + text, self._prefix + (briefly([total])[0] or text)))
+        self._show(joined(self._prefix, text, detail(self.processes and f"; {self.processes}")))
 
 
 _PROGRESS: ContextVar[_Progress | None] = ContextVar("progress", default=None)
@@ -80,25 +69,16 @@ def showing_progress(prefix: str = "") -> Iterator[_Progress]:
         yield progress
 
 
-@contextmanager
-def counting_timelines(count: Callable[[], Counter[str]]) -> Iterator[None]:
-    """Add one turn of a search to the total of the status line, which spans all searches."""
-    if (progress := _PROGRESS.get()) is None:
-        yield
-        return
-    progress.other_searches -= count()
-    progress.count_search = count
-    try:
-        yield
-    finally:
-        progress.other_searches += count()
-        progress.count_search = Counter
-
-
 def show_progress(describe: Callable[[], str]) -> None:
     """Update the status line of the running test, if it has one and an update is due."""
     if (progress := _PROGRESS.get()) is not None:
         progress.show(describe)
+
+
+def describe_processes(text: str) -> None:
+    """Let the status line say from now on where the runs are played."""
+    if (progress := _PROGRESS.get()) is not None:
+        progress.processes = text
 
 
 def record_covered(describe: Callable[[], str], part: str = "covered") -> None:

@@ -22,7 +22,7 @@ from attrs import evolve
 from wavetank.core.errors import BadInput
 from wavetank.core.runs.step_cache import StepCache
 from wavetank.engine.answers import Answer, Counterexample, Question
-from wavetank.engine.client import Play, SearchBudget
+from wavetank.engine.client import PassedElsewhere, Play, SearchBudget
 from wavetank.engine.cluster_client import RunFailure
 from wavetank.engine.question_conditions import (
     BADLY_PLACED,
@@ -35,6 +35,7 @@ from wavetank.engine.question_conditions import (
 from wavetank.engine.question_runs import NODE_QUESTIONS, Outage, OutageMeter, is_movable
 from wavetank.engine.setup import Setup
 from wavetank.engine.setups import Setups
+from wavetank.engine.turns import Engine
 from wavetank.manifests.inventory.workloads import Workload
 from wavetank.model.api.meta import key_of
 from wavetank.model.cluster.config import KubeConfig
@@ -43,7 +44,6 @@ from wavetank.model.machines.container import containers_and_sidecars
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions, AssumptionSpace
 from wavetank.search.assumptions.durations import ENDPOINTS, MAX_SECONDS, RUN, STARTUP
 from wavetank.search.assumptions.placement import WorstPlacements
-from wavetank.search.timelines.search import TimelineSearch
 from wavetank.search.timelines.target import Violated
 
 UNLIMITED_STEPS = 10**9
@@ -87,7 +87,6 @@ class QuestionClient:
 
     input_errors: tuple[type[Exception], ...] = (BadInput,)
     has_patterns = False
-    steps_played = 0
 
     def __init__(
         self,
@@ -102,6 +101,7 @@ class QuestionClient:
         self.budget = SearchBudget(
             UNLIMITED_STEPS, 1, reduces=False, only_singles_under=self._until_worst
         )
+        self.engine = Engine(budget=0)
         self.timelines = 0
         self.has_failed_start = False
         self._part = part
@@ -244,7 +244,5 @@ class QuestionClient:
         last_shown, _ = answer.outages[-1]
         return evolve(answer, worst=found) if condition == last_shown else answer
 
-    def workers(
-        self, search: TimelineSearch, is_counted: bool
-    ) -> AbstractContextManager[Callable[[], None]]:
-        return nullcontext(lambda: None)
+    def workers(self, is_counted: bool) -> AbstractContextManager[PassedElsewhere]:
+        return nullcontext(lambda visit, known: None)

@@ -8,10 +8,10 @@ from attrs import evolve
 
 from wavetank.core.variants.convergence import NotConverged
 from wavetank.engine.client import Client, F, TimelineOutcome
-from wavetank.engine.climb import climb
+from wavetank.engine.climb import add_climb, add_climb_to_summary
 from wavetank.engine.coverage import Coverage
 from wavetank.engine.inside_summary import InsideCoverage
-from wavetank.engine.lineage import search_deeper
+from wavetank.engine.lineage import add_larger_sets, add_larger_sets_to_summary, search_margin
 from wavetank.engine.reduction import search_reduced
 from wavetank.engine.search_order import SearchOrder
 from wavetank.engine.search_summary import describe_each, scope_of
@@ -41,11 +41,11 @@ def _search_singles(client: Client[F], _coverage: Coverage) -> TimelineOutcome[F
 
 
 def _search_all_sizes(client: Client[F], coverage: Coverage) -> TimelineOutcome[F]:
-    """Play larger sets last, so that a failure has as few disturbances as possible."""
     order = SearchOrder(client)
-    for each in order:
-        if (outcome := play_search(client, each)).failing_timeline is not None:
-            return with_fewest_assumptions(client, outcome)
+    larger_sets = add_larger_sets(client, order)
+    climb = add_climb(client, order)
+    if (outcome := order.play()).failing_timeline is not None:
+        return with_fewest_assumptions(client, outcome)
     coverage.timelines = order.coverage()[LUCKIEST]
     coverage.inside = InsideCoverage.of_timelines(order.coverage())
     if order.space is None:
@@ -53,10 +53,13 @@ def _search_all_sizes(client: Client[F], coverage: Coverage) -> TimelineOutcome[
     coverage.scope = scope_of(order.space, order)
     coverage.scope.largest_set = max(coverage.scope.largest_set, coverage.inside.largest_set)
     coverage.assumptions = tuple(describe_each(order.space, order))
+    add_larger_sets_to_summary(coverage, larger_sets)
+    if climb is not None:
+        add_climb_to_summary(coverage, climb)
     if (outcome := _search_with_closed_ports(client, order.space)).failing_timeline is not None:
         return with_fewest_assumptions(client, outcome)
-    outcome = search_deeper(client, coverage)
-    return climb(client, order, coverage) if outcome.failing_timeline is None else outcome
+    coverage.margins = ()
+    return search_margin(client, coverage) if client.budget.wants_margins else outcome
 
 
 def _search_with_closed_ports(client: Client[F], space: AssumptionSpace) -> TimelineOutcome[F]:

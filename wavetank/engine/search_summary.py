@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from functools import partial
-from typing import TypeAlias
+from typing import Any, TypeAlias
 
 from wavetank.core.output.brief import detail, joined, with_brief
 from wavetank.engine.coverage import COMBINATIONS, OTHER_PLACEMENTS, OTHER_TIMINGS, SearchScope
@@ -31,7 +31,7 @@ _LATER_STAGES = {SearchStage.VARIATIONS: "other timing", SearchStage.PAIRS: "pai
 _BRIEF_STAGES = {SearchStage.VARIATIONS: OTHER_TIMINGS, SearchStage.PAIRS: COMBINATIONS}
 
 
-def scope_of(space: AssumptionSpace, order: SearchOrder) -> SearchScope:
+def scope_of(space: AssumptionSpace, order: SearchOrder[Any]) -> SearchScope:
     """Return the short summary."""
     scope, played = SearchScope(), order.coverage()
     slow_peers = sum(bool(each.slow_peer) for each in played)
@@ -83,7 +83,7 @@ def _name_singles(played: _Coverages, name: str = "single disturbances") -> str:
 
 
 def _add_singles(
-    scope: SearchScope, space: AssumptionSpace, order: SearchOrder, played: _Coverages
+    scope: SearchScope, space: AssumptionSpace, order: SearchOrder[Any], played: _Coverages
 ) -> None:
     first = played[LUCKIEST]
     if first.left[SearchStage.SINGLES] or not first.played[SearchStage.SINGLES]:
@@ -223,7 +223,7 @@ def _add_later_stages(scope: SearchScope, space: AssumptionSpace, played: _Cover
         )
 
 
-def describe_each(space: AssumptionSpace, order: SearchOrder) -> Iterator[str]:
+def describe_each(space: AssumptionSpace, order: SearchOrder[Any]) -> Iterator[str]:
     """Yield the lines of ``-v``: what was played under each of the other assumptions."""
     for assumptions, coverage in order.coverage().items():
         if assumptions != LUCKIEST:

@@ -167,21 +167,17 @@ def _threshold(
 
 def failing_timeline_under(client: Client[Any], assumptions: Assumptions) -> Timeline | None:
     """Return a timeline that fails under the assumptions, or None if there is none."""
-    search = new_timeline_search(client, assumptions)
     if not client.setups.can_start(assumptions):
-        return search.timeline
-    has_failed = play_search(client, search, is_counted=False).failing_timeline is not None
-    return search.timeline if has_failed else None
+        return Timeline(assumptions=assumptions)
+    return play_search(client, new_timeline_search(client, assumptions), is_counted=False).timeline
 
 
 def failing_timeline_in_corners(
     client: Client[Any], change: Callable[[Assumptions], Assumptions]
 ) -> Timeline | None:
     """Return a single disturbance that fails in one of the further corners, after a change."""
-    for search in SearchOrder(client).further_corners(change):
-        if play_search(client, search, is_counted=False).failing_timeline is not None:
-            return search.timeline
-    return None
+    order = SearchOrder(client, is_counted=False)
+    return order.play_singles(order.further_corners(change)).timeline
 
 
 def _shortened(

@@ -1,47 +1,58 @@
-"""Plays the timelines of one search on a client, until one fails."""
+"""Offers the timelines of a client to its engine: each part of a search as a search of its own."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator, Sequence
+from functools import partial
+from itertools import count
 from math import inf
-from typing import Any
+from typing import Any, Generic
 
-from wavetank.core.output.brief import with_brief
-from wavetank.engine.client import Client, F, Play, TimelineOutcome
-from wavetank.engine.progress import counting_timelines, record_covered
+from wavetank.core.output.brief import briefly, with_brief
+from wavetank.engine.client import Client, F, PassedElsewhere, Play, TimelineOutcome
+from wavetank.engine.progress import record_covered
 from wavetank.engine.slices import CONTROLLER_SLICE
+from wavetank.engine.turns import HEAD_START, Offer, Played, Search
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
 from wavetank.search.climb.search import ClimbSearch
 from wavetank.search.lineage.search import LineageSearch
-from wavetank.search.timelines.inside_rules import Tier
+from wavetank.search.timelines.coverage import STAGE_TITLES
 from wavetank.search.timelines.search import SearchStage, TimelineSearch
+from wavetank.search.timelines.tasks import STAGE_OF_PART, Part
 
-LATER_STAGE_SHARE = 0.03
-"""The share of their limits that other timings and pairs get under each other assumption."""
+SHARES = {
+    Part.SINGLES: 8.0,
+    Part.RETRIES: 1.0,
+    Part.LINES: 8.0,
+    Part.ROLES: 4.0,
+    Part.OTHER_INJECTIONS: 1.5,
+    Part.DELAYS: 1.0,
+    Part.LATE_WRITES: 1.5,
+    Part.REPAIRS_AFTER_ERRORS: 1.0,
+    Part.OTHER_REPAIRS: 1.0,
+    Part.TIMINGS_AT_TIMERS: 0.7,
+    Part.BUSY_TIMINGS: 0.5,
+    Part.MAIN_PAIRS: 2.0,
+    Part.PAIRS_AT_TIMERS: 0.5,
+    Part.BUSY_PAIRS: 0.7,
+    Part.INSIDE_PAIRS: 1.0,
+}
+"""The share of each part under the luckiest assumptions."""
 
-PLACEMENT_SHARE = 0.15
-"""That share under a packed placement, which often arises only in the first of two disturbances."""
+OTHER_DURATIONS = 0.04
+"""The part of their shares that other timings and pairs get under each other set of durations."""
+
+OTHER_PLACEMENT = 0.15
+"""That part under a packed placement, which often arises only in the first of two disturbances."""
 
 LEADERS_SCALE = 0.5
-"""The share of the usual limits that the other placements of the leaders get, all together."""
-
-LEADERS_PAIR_SHARE = 0.5
-"""The share of that which their pairs get. They have no other timings."""
+"""The part of the usual work that the other placements of the leaders get, all together."""
 
 MAX_SHARING_LEADERS = 8
-"""Most placements of the leaders among which those limits are divided: all, with three hosts."""
+"""Most placements of the leaders among which that is divided: all, with three hosts."""
 
-INSIDE_PAIRS_SHARE = 0.25
-"""The steps for a second disturbance beside one inside a rule, as a share of ``inside_steps``."""
-
-MAX_INSIDE_PAIRS = 1.5
-"""The most of those steps, in the unit of ``STAGE_SHARES``."""
-
-ETCD_SLICE_COST = 0.125
-"""The steps of a timeline on the slice for etcd, for each on the example cluster, rounded up.
-
-The scheduler doubles them.
-"""
+CORE_RUNS = 200
+"""The most runs of a procedure's core in one part. The other assumptions share as many."""
 
 LEFT_OUT_STEPS = 250
 """What a pair on the slice for controllers is charged for the steps of all that it leaves out.
@@ -50,13 +61,10 @@ Otherwise the saving would only buy more pairs. The whole cluster takes fewer st
 spends most of its pairs on faults that no controller notices.
 """
 
-ASSURED_INJECTIONS = 200
-"""The key injections of a procedure that are played whatever they cost, as each run of a long one
-takes many steps. The other assumptions share as many, and only for lines.
-"""
+_CORE_UNDER_ANY_ASSUMPTIONS = (Part.LINES, Part.DELAYS)
+_CORE_UNDER_LUCKIEST = (Part.ROLES, Part.LATE_WRITES)
 
-CLIMB_SHARE = 0.5
-"""The most steps of the climb, in the unit of ``STAGE_SHARES``. The pairs give them up."""
+GuidedSearch = LineageSearch | ClimbSearch
 
 
 def new_timeline_search(
@@ -66,85 +74,162 @@ def new_timeline_search(
     only_singles: bool = False,
     scale: float = 1,
 ) -> TimelineSearch:
-    """Return a search with ``scale`` times the step limit of the client's budget."""
-    steps, size = scale * client.budget.steps, client.budget.max_disturbances
-    later_share = 1.0 if assumptions == LUCKIEST else LATER_STAGE_SHARE
-    later_share = max(later_share, PLACEMENT_SHARE if assumptions.placement else 0)
+    """Return a search whose single disturbances have ``scale`` times their usual step limit."""
+    steps = scale * client.budget.steps
     if assumptions.leaders:
-        others = len(client.setups.space.leaders.others)
-        steps *= LEADERS_SCALE / min(max(others, 1), MAX_SHARING_LEADERS)
-        later_share = LEADERS_PAIR_SHARE
-    later_share = 0 if only_singles else later_share
-    search = TimelineSearch(
-        steps, size, assumptions, later_share, is_shareable=True, has_early_pairs=True
-    )
-    if assumptions == LUCKIEST and client.budget.varies and client.budget.measures:
-        search.lower_limit(SearchStage.PAIRS, CLIMB_SHARE * steps)
-    if assumptions.leaders:
-        search.lower_limit(SearchStage.VARIATIONS, inf)
-    if client.setups.reduction == CONTROLLER_SLICE:
-        search.add_charge(SearchStage.PAIRS, LEFT_OUT_STEPS)
-    if not only_singles and (client.budget.inside_steps or client.budget.has_procedure):
-        _set_limits_inside_rules(client, search, scale)
+        steps *= _part_of_leaders(client)
+    size = client.budget.max_disturbances
+    search = TimelineSearch(steps, size, assumptions, only_singles=only_singles, is_shareable=True)
+    if not only_singles:
+        for stage in set(SearchStage) - {SearchStage.SINGLES}:
+            search.lift_limit(stage)
     return search
 
 
-def _set_limits_inside_rules(client: Client[Any], search: TimelineSearch, scale: float) -> None:
-    if search.timeline.assumptions != LUCKIEST:
-        scale /= max(len(client.setups.space.alternatives()), 1)
-    budget = client.budget
-    pairs = min(INSIDE_PAIRS_SHARE * budget.inside_steps, MAX_INSIDE_PAIRS * budget.steps)
-    search.set_limit(SearchStage.INSIDE, scale * budget.inside_steps)
-    repairs = budget.repair_steps
-    reduction = client.setups.reduction
-    if reduction and reduction.is_for_etcd and repairs < budget.inside_steps:
-        # The sample stays as large as on the whole cluster.
-        repairs *= ETCD_SLICE_COST * (2 if reduction.reads.host_readiness else 1)
-    search.set_limit(SearchStage.REPAIRS, scale * repairs)
-    search.set_limit(SearchStage.INSIDE_PAIRS, scale * pairs)
-    if budget.has_procedure:
-        search.lift_limit(SearchStage.DELAYS)
-        search.assured[Tier.LINE] = scale * ASSURED_INJECTIONS
-        if search.timeline.assumptions == LUCKIEST:
-            search.assured[Tier.ROLE] = scale * ASSURED_INJECTIONS
+def _part_of_leaders(client: Client[Any]) -> float:
+    others = len(client.setups.space.leaders.others)
+    return LEADERS_SCALE / min(max(others, 1), MAX_SHARING_LEADERS)
+
+
+class TimelinePlayer(Generic[F]):
+    """Makes the offers of a ``client``, whose runs count for its summary if ``is_counted``."""
+
+    def __init__(self, client: Client[F], *, is_counted: bool = True) -> None:
+        self._client = client
+        self._is_counted = is_counted
+        self._passed_elsewhere: PassedElsewhere
+        self._begun: dict[TimelineSearch, None] = {}
+
+    def play(self, searches: Sequence[Search[TimelineOutcome[F]]]) -> TimelineOutcome[F]:
+        """Have the engine play until a timeline fails. A further call continues after that one."""
+        outcome = None
+        try:
+            with self._client.workers(self._is_counted) as self._passed_elsewhere:
+                outcome = self._client.engine.play(searches)
+        finally:
+            if self._is_counted and outcome is None:
+                for each in self._begun:
+                    title = with_brief(title_of(each), title_of(each, "systematic runs"))
+                    record_covered(partial(_describe_progress, each), title)
+        return outcome or TimelineOutcome()
+
+    def singles(
+        self, timelines: TimelineSearch, steps: float = inf
+    ) -> Iterator[Offer[TimelineOutcome[F]]]:
+        """Offer single disturbances, until they have taken this many further steps."""
+        limit = timelines.spent[SearchStage.SINGLES] + steps
+        while timelines.has_next(Part.SINGLES) and timelines.spent[SearchStage.SINGLES] < limit:
+            yield self._offer(timelines, Part.SINGLES, is_core=True)
+
+    def later_parts(self, timelines: TimelineSearch) -> list[Search[TimelineOutcome[F]]]:
+        """Return a search for each part that extends the single disturbances."""
+        assumptions = timelines.timeline.assumptions
+        searches = []
+        for part in Part:
+            share = self._share_of(part, assumptions)
+            if part is not Part.SINGLES and share:
+                core_runs = self._core_runs_of(part, assumptions)
+                stage = briefly([STAGE_TITLES[STAGE_OF_PART[part]]])[0]
+                offers = self._offers_of(timelines, part, core_runs)
+                is_first = core_runs and assumptions == LUCKIEST
+                begin = 0 if is_first else HEAD_START
+                searches.append(Search(title_of(timelines, stage), offers, share, begin))
+        return searches
+
+    def guided(
+        self, search: GuidedSearch, is_core: Callable[[], bool] = bool
+    ) -> Iterator[Offer[TimelineOutcome[F]]]:
+        """Offer the timelines of a search that chooses each one by the results so far."""
+
+        def play(timeline: Play, spent_before: float) -> Played[TimelineOutcome[F]]:
+            outcome = outcome_of(self._client, search, timeline, self._is_counted)
+            return _played(outcome, search.spent - spent_before, search)
+
+        spent = search.spent
+        for each in search:
+            yield Offer(partial(play, each, spent), is_core())
+            spent = search.spent
+
+    def _share_of(self, part: Part, assumptions: Assumptions) -> float:
+        share = SHARES[part]
+        stage = STAGE_OF_PART[part]
+        if assumptions == LUCKIEST:
+            return share
+        if stage is SearchStage.RETRIES:  # a Job has its longest run under other assumptions
+            return share / 2
+        if stage not in (SearchStage.VARIATIONS, SearchStage.PAIRS):
+            return share / self._other_assumptions()
+        if assumptions.leaders:
+            return share * _part_of_leaders(self._client) if stage is SearchStage.PAIRS else 0
+        return share * (OTHER_PLACEMENT if assumptions.placement else OTHER_DURATIONS)
+
+    def _core_runs_of(self, part: Part, assumptions: Assumptions) -> float:
+        if not self._client.budget.has_procedure:
+            return 0
+        if assumptions == LUCKIEST:
+            return CORE_RUNS if part in _CORE_UNDER_ANY_ASSUMPTIONS + _CORE_UNDER_LUCKIEST else 0
+        return CORE_RUNS / self._other_assumptions() if part in _CORE_UNDER_ANY_ASSUMPTIONS else 0
+
+    def _other_assumptions(self) -> int:
+        return max(len(self._client.setups.space.alternatives()), 1)
+
+    def _offers_of(
+        self, timelines: TimelineSearch, part: Part, core_runs: float
+    ) -> Iterator[Offer[TimelineOutcome[F]] | None]:
+        for offered in count():
+            while not timelines.has_next(part):
+                yield None
+            yield self._offer(timelines, part, is_core=offered < core_runs)
+
+    def _offer(
+        self, timelines: TimelineSearch, part: Part, *, is_core: bool
+    ) -> Offer[TimelineOutcome[F]]:
+        play = partial(self._play_next, timelines, part)
+        return Offer(play, is_core, upcoming=partial(timelines.upcoming, part))
+
+    def _play_next(self, timelines: TimelineSearch, part: Part) -> Played[TimelineOutcome[F]]:
+        client = self._client
+        self._begun[timelines] = None
+        stage = STAGE_OF_PART[part]
+        spent = timelines.spent[stage]
+        outcome = TimelineOutcome[F]()
+        if result := self._passed_elsewhere(next(timelines.upcoming(part)), timelines.known):
+            timelines.accept(part, result)
+        else:
+            outcome = outcome_of(client, timelines, timelines.take(part), self._is_counted)
+        work = timelines.spent[stage] - spent
+        if stage is SearchStage.PAIRS and client.setups.reduction == CONTROLLER_SLICE:
+            work += LEFT_OUT_STEPS
+        return _played(outcome, work, timelines)
+
+
+def _played(
+    outcome: TimelineOutcome[F], work: float, search: TimelineSearch | GuidedSearch
+) -> Played[TimelineOutcome[F]]:
+    return Played(None if outcome.failing_timeline is None else outcome, work, search.shown)
+
+
+def _describe_progress(timelines: TimelineSearch) -> str:
+    return timelines.coverage().describe_progress()
+
+
+def singles_search(offers: Iterator[Offer[TimelineOutcome[F]]]) -> Search[TimelineOutcome[F]]:
+    """Return the search that has these single disturbances."""
+    return Search(briefly([STAGE_TITLES[SearchStage.SINGLES]])[0], offers, SHARES[Part.SINGLES])
 
 
 def play_search(
-    client: Client[F], search: TimelineSearch, is_counted: bool = True
+    client: Client[F], timelines: TimelineSearch, is_counted: bool = True
 ) -> TimelineOutcome[F]:
-    """Play a search's timelines until one fails. A further call continues after that one."""
-    outcome = TimelineOutcome[F]()
-    try:
-        with (
-            counting_timelines(search.count_timelines),
-            client.workers(search, is_counted) as advance,
-        ):
-            outcome = first_failure(client, search, is_counted, advance)
-    finally:
-        if is_counted and outcome.failing_timeline is None:
-            title = with_brief(title_of(search), title_of(search, "systematic runs"))
-            record_covered(lambda: search.coverage().describe_progress(), title)
-    return outcome
-
-
-def first_failure(
-    client: Client[F],
-    search: TimelineSearch | LineageSearch | ClimbSearch,
-    is_counted: bool,
-    advance: Callable[[], None] = lambda: None,
-) -> TimelineOutcome[F]:
-    """Play timelines until one fails. ``advance`` is called before each is chosen."""
-    advance()
-    for play in search:
-        if (outcome := outcome_of(client, search, play, is_counted)).failing_timeline is not None:
-            return outcome
-        advance()
-    return TimelineOutcome()
+    """Play the timelines under one set of assumptions, until one fails."""
+    player = TimelinePlayer(client, is_counted=is_counted)
+    later = [] if timelines.has_only_singles else player.later_parts(timelines)
+    return player.play([singles_search(player.singles(timelines)), *later])
 
 
 def outcome_of(
     client: Client[F],
-    search: TimelineSearch | LineageSearch | ClimbSearch,
+    search: TimelineSearch | GuidedSearch,
     play: Play,
     is_counted: bool = False,
 ) -> TimelineOutcome[F]:
@@ -153,10 +238,11 @@ def outcome_of(
         failure = client.play(play, search.known, search.timeline.assumptions, is_counted)
     except client.input_errors as error:
         text = search.timeline.to_json(client.setups.under().start.model)
-        return TimelineOutcome(text, bad_input=error)
+        return TimelineOutcome(text, None, error, search.timeline)
     if failure is None:
         return TimelineOutcome()
-    return TimelineOutcome(search.timeline.to_json(failure.run.model), failure)
+    text = search.timeline.to_json(failure.run.model)
+    return TimelineOutcome(text, failure, None, search.timeline)
 
 
 def title_of(search: TimelineSearch, noun: str = "timelines") -> str:

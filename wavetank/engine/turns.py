@@ -1,8 +1,8 @@
 """Plays the runs that the searches of one test offer, in turns and from one budget.
 
-A search only offers its next run. The engine decides which search has a turn, skips a plan that
-has been played, charges the run's work, and counts it. Nothing here reads a clock, so the order
-depends only on the results of the runs.
+A search only offers its next run. The engine chooses among the offers, skips a plan that has been
+played, charges the run's work, and counts it. Nothing here reads a clock, so the order depends only
+on the results of the runs.
 
 The search that has used the least of its share has the next turn, so each begins early. A run of
 the *core* is played whatever it costs. Any other is a *sample*, and needs budget. The longer a
@@ -11,79 +11,225 @@ search has shown nothing new, the more each of its samples is charged.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Iterator
-from typing import Generic, TypeVar
+from collections.abc import Callable, Hashable, Iterator, Sequence
+from functools import partial
+from heapq import merge
+from itertools import count
+from operator import itemgetter
+from typing import Any, Generic, Never, TypeVar
 
 from attrs import define, field, frozen
 
+from wavetank.core.output.brief import with_brief
+from wavetank.engine.progress import show_progress
+from wavetank.invariants.plurals import format_count
+
 F = TypeVar("F")
+F_co = TypeVar("F_co", covariant=True)
+
+BUDGET_BESIDE_CORE = 0.3
+"""The part of the budget that may be spent before the core has ended. Many samples extend a run of
+the core, and those of its last runs need budget too.
+"""
+
+PATIENCE = 0.1
+"""The part of all work so far for which a search may show nothing new until its price doubles."""
+
+HEAD_START = 1_500
+"""The work, for each unit of its share, that the core does before the samples begin. Its failures
+have the simplest causes.
+"""
 
 
 @frozen
-class Played(Generic[F]):
+class Played(Generic[F_co]):
     """How a run has ended: its ``failure``, if any, and its ``work``, in small steps of a cluster.
 
-    ``shown`` has the situations that it has reached, or is None if its search records none.
+    ``shown`` has the situations that it has reached, or is None if its search records none. A batch
+    that cannot be interrupted, such as one of Hypothesis, has several ``runs``.
     """
 
-    failure: F | None = None
+    failure: F_co | None = None
     work: float = 0
     shown: frozenset[Hashable] | None = None
+    runs: int = 1
 
 
 @frozen
-class Offer(Generic[F]):
-    """A run that the engine may ``play``. It never plays two with one ``plan``, unless that is None."""
+class Offer(Generic[F_co]):
+    """A run that the engine may ``play``. It plays no ``plan`` twice, and None is no plan.
 
-    play: Callable[[], Played[F]]
+    If workers may play it, ``upcoming`` yields what they need for this run and the following ones.
+    """
+
+    play: Callable[[], Played[F_co]]
     is_core: bool = False
     plan: Hashable = None
+    upcoming: Callable[[], Iterator[Any]] | None = None
 
 
 @define(eq=False)
-class Search(Generic[F]):
+class Search(Generic[F_co]):
     """One way to look for a failure, with a ``title`` for the status line.
 
-    ``offers`` yields None while it has to wait for another search. It is resumed once its last
-    offer has been played or skipped, and is left there if that is a sample and the budget is spent.
-    ``share`` is its part of the work, relative to the other searches.
+    - ``offers``: yields None while it waits for another search. It is resumed after its last offer
+      has been played or skipped, which may be never for a sample.
+    - ``share``: its weight among the searches. It is also the part of the budget at which its
+      samples end, so a search of little weight does not take all that the others leave.
+    - ``begins_after``: the work that a search with a share of 1 does before its first turn.
     """
 
     title: str
-    offers: Iterator[Offer[F] | None]
+    offers: Iterator[Offer[F_co] | None]
     share: float = 1
-    _next: Offer[F] | None = field(default=None, init=False)
-    _charged: float = field(default=0, init=False)
+    begins_after: float = 0
 
 
-class Engine(Generic[F]):
-    """The searches of one test, which share a ``budget`` of work for their samples."""
+@define(eq=False)
+class _Account:
+    """What a ``search`` has used, and its ``offer`` if that is known.
 
-    def __init__(self, budget: float) -> None:
-        self._left = budget
-        self._searches: list[Search[F]] = []
-        self._plans: set[Hashable] = set()
+    ``sampled`` is the work of its samples, ``charged`` the price of all its runs, and ``stale`` the
+    work since one has shown something new.
+    """
 
-    def add(self, *searches: Search[F]) -> None:
-        """Let these searches take turns too."""
-        self._searches += searches
+    search: Search[Any]
+    offer: Offer[Any] | None = None
+    sampled: float = 0
+    charged: float = 0
+    stale: float = 0
 
-    def play(self) -> F | None:
-        """Play until a run fails, or no search has one that may be played. Return the failure."""
-        while True:
-            for search in sorted(self._searches, key=lambda each: each._charged / each.share):
-                offer = search._next = search._next or next(search.offers, None)
-                if offer is not None and (offer.is_core or self._left > 0):
-                    break
-            else:
-                return None
-            search._next = None
-            if offer.plan is not None and offer.plan in self._plans:
-                continue
-            self._plans.add(offer.plan)
-            played = offer.play()
-            search._charged += played.work
-            if not offer.is_core:
-                self._left -= played.work
-            if played.failure is not None:
-                return played.failure
+    def turn_after(self, work: float) -> float:
+        """Return how far all searches have got when this one is due for that much more work."""
+        return self.search.begins_after + (self.charged + work) / self.search.share
+
+
+@define
+class _Record:
+    """The ``plans`` that have been played, what they have ``shown``, and their totals."""
+
+    plans: set[Hashable] = field(factory=set)
+    shown: set[Hashable] = field(factory=set)
+    runs: int = 0
+    work: float = 0
+
+    @property
+    def mean_work(self) -> float:
+        return max(self.work / max(self.runs, 1), 1)
+
+
+class Engine:
+    """Plays searches, whose samples share a ``budget`` of work. ``patience`` scales ``PATIENCE``.
+
+    The ``background`` searches take turns with all others. They report a failure by raising it.
+    """
+
+    def __init__(
+        self, budget: float, background: Sequence[Search[Never]] = (), patience: float = 1
+    ) -> None:
+        self._budget = budget
+        self._patience = patience * PATIENCE
+        self._background = background
+        self._accounts: dict[Search[Any], _Account] = {}
+        self._active: list[_Account] = []
+        self._record = _Record()
+
+    def play(self, searches: Sequence[Search[F]]) -> F | None:
+        """Return the first failure, or None once none of these searches may play a further run.
+
+        The sequence may grow meanwhile. Another call with it continues after the failure. With
+        other searches, as on a wider slice, the work of these returns to the budget.
+        """
+        while (account := self._next_account(searches)) is not None:
+            failure: F | None = self._play_offer(account)
+            if failure is not None:
+                return failure
+        return None
+
+    def upcoming(self) -> Iterator[Any]:
+        """Yield what workers need for the runs that will probably be played, the next one first."""
+        work = self._record.mean_work
+        left = self._budget - self._sampled()
+        forecasts = (self._forecast(each, work) for each in self._active)
+        for _, is_core, run in merge(*forecasts, key=itemgetter(0)):
+            if not is_core:
+                left -= work
+            if is_core or left > -work:
+                yield run
+
+    def _forecast(self, account: _Account, work: float) -> Iterator[tuple[float, bool, Any]]:
+        offer = account.offer
+        if offer is None or offer.upcoming is None:
+            return
+        price = self._price(account, work)
+        for earlier, run in zip(count(), offer.upcoming()):
+            if not offer.is_core and account.charged + earlier * price >= self._most(account):
+                return
+            yield account.turn_after(work + earlier * price), offer.is_core, run
+
+    def _next_account(self, searches: Sequence[Search[Any]]) -> _Account | None:
+        own = [self._account_of(each) for each in searches]
+        self._active = list(dict.fromkeys(map(self._account_of, (*self._background, *searches))))
+        sampled = self._sampled()
+        if any(self._may_play(each, sampled < self._budget) for each in own):
+            work = self._record.mean_work
+            in_turn = sorted(self._active, key=lambda each: each.turn_after(work))
+            for limit in (BUDGET_BESIDE_CORE * self._budget, self._budget):
+                for account in in_turn:
+                    if self._may_play(account, sampled < limit):
+                        return account
+        return None if len(own) == len(searches) else self._next_account(searches)
+
+    def _account_of(self, search: Search[Any]) -> _Account:
+        if search not in self._accounts:
+            self._accounts[search] = _Account(search)
+        return self._accounts[search]
+
+    def _may_play(self, account: _Account, has_budget: bool) -> bool:
+        while account.offer is None:
+            if (offer := next(account.search.offers, None)) is None:
+                return False
+            if offer.plan not in self._record.plans:
+                account.offer = offer
+        return account.offer.is_core or (has_budget and account.charged < self._most(account))
+
+    def _play_offer(self, account: _Account) -> Any:
+        offer = account.offer
+        assert offer is not None
+        record = self._record
+        if offer.plan in record.plans:  # another search has played it since it was offered
+            account.offer = None
+            return None
+        if offer.plan is not None:
+            record.plans.add(offer.plan)
+        show_progress(partial(self._describe, account.search))
+        played = offer.play()
+        account.offer = None
+        record.runs += played.runs
+        record.work += played.work
+        if played.shown is None or not played.shown <= record.shown:
+            record.shown |= played.shown or set()
+            account.stale = 0
+        else:
+            account.stale += played.work
+        if offer.is_core:
+            account.charged += played.work
+        else:
+            account.sampled += played.work
+            account.charged += self._price(account, played.work)
+        return played.failure
+
+    def _price(self, account: _Account, work: float) -> float:
+        return work * (1 + account.stale / max(self._patience * self._record.work, 1))
+
+    def _most(self, account: _Account) -> float:
+        return account.search.share * self._budget
+
+    def _sampled(self) -> float:
+        return sum(each.sampled for each in self._active)
+
+    def _describe(self, search: Search[Any]) -> str:
+        runs = format_count(self._record.runs, "run")
+        if self._budget > 0:
+            runs += f", {min(self._sampled() / self._budget, 1):.0%} of the budget"
+        return with_brief(f"{runs}; {search.title}", runs)

@@ -11,7 +11,6 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from attrs import evolve, frozen
-from hypothesis import settings
 from hypothesis.control import cleanup, current_build_context, currently_in_test_context
 
 from wavetank.core.variants.convergence import NotConverged
@@ -177,5 +176,4 @@ def _draw_assumptions(test: MachineTest, draw: DrawFunction) -> _Start:
 
 
 def _describe_random_runs(test: MachineTest) -> str:
-    runs = test.runs_counted()
-    return f"random runs: {runs:,} of {max(settings().max_examples, runs):,}"
+    return f"random runs: {test.runs_counted():,}"

@@ -23,7 +23,6 @@ from wavetank.stateful.explanation.report import attach_counterexample
 from wavetank.stateful.explanation.shrinking import shrink_failure
 from wavetank.stateful.hypothesis_api.contexts import (
     machine_factory_of_test,
-    outside_hypothesis_test,
 )
 from wavetank.stateful.hypothesis_api.machine_settings import for_machine
 from wavetank.stateful.hypothesis_api.overhead import (
@@ -87,8 +86,7 @@ def _failure_in_fixed_runs(test: MachineTest, wanted: settings) -> SearchFailure
         return None
     fixed = test.run_phase(wanted, test.for_fixed_runs)
     generating = settings(for_machine(wanted), phases={*wanted.phases, Phase.generate})
-    with outside_hypothesis_test():
-        return failure_in_fixed_runs(fixed, generating)
+    return failure_in_fixed_runs(fixed, generating)
 
 
 class _LastShrunk:

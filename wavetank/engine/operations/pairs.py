@@ -197,7 +197,7 @@ class PairSearch:
     def _failures(self, start: Run[Any], chooser: OperationChooser) -> Iterable[OperationsTarget]:
         """Play the timelines of one search, and yield those that fail."""
         # The variations, such as other orders of the controllers, get no steps.
-        search = TimelineSearch(1, 1 if chooser.is_after_jobs else 2, later_share=0)
+        search = TimelineSearch(1, 1 if chooser.is_after_jobs else 2, only_singles=True)
         search.lift_limit(SearchStage.SINGLES)
         search.lift_limit(SearchStage.PAIRS)
         seen = set()

@@ -27,9 +27,6 @@ REPEAT_RANK = 8
 DEADLINE_TURNS = 3
 """The turns of a deadline that is within reach, for each turn of any other measure."""
 
-PATIENCE = 1.5
-"""The steps that are left after a run has come nearer to a deadline, as a multiple of the usual."""
-
 SIZES = (1, 2, 1, 0, 2, 3)
 """The numbers of disturbances of the timelines that are varied, in turn."""
 
@@ -39,26 +36,22 @@ _Play: TypeAlias = Callable[[TimelineTarget], None]
 class ClimbSearch:
     """One climb. It is deterministic, and is played in one process.
 
-    - ``steps``: the small steps after which it ends, unless it keeps getting nearer to a limit.
-    - ``most_steps``: those after which it ends in any case.
+    - ``first_steps``: the small steps after which it varies runs, even if a kind is untried.
     - ``start_cost``: returns the steps that the start under new assumptions counts as, or None if
       the cluster does not start under them.
-    - ``known``, ``timeline``: as in ``TimelineSearch``.
+    - ``known``, ``timeline``, ``spent``: as in ``TimelineSearch``.
     - ``played``, ``largest``: the number of disturbed timelines, and the most disturbances in one.
     """
 
     def __init__(
         self,
-        steps: float,
-        most_steps: float,
+        first_steps: float,
         space: AssumptionSpace,
         measures: tuple[Measure, ...],
         max_disturbances: int,
         start_cost: Callable[[Assumptions], int | None],
     ) -> None:
-        self._steps = steps
-        self._left = min(steps, most_steps)
-        self._reserve = most_steps - self._left
+        self._first_steps = first_steps
         self._best: Scores = {}
         self._space = space
         self._start_cost = start_cost
@@ -72,6 +65,7 @@ class ClimbSearch:
         self._turns: Counter[tuple[Measured, str]] = Counter()
         self._current = Measured(Timeline(), ())
         self.known = StepCache()
+        self.spent = 0.0
         self.played = 0
         self.largest = 0
 
@@ -79,42 +73,49 @@ class ClimbSearch:
     def timeline(self) -> Timeline:
         return self._current.timeline
 
+    @property
+    def shown(self) -> frozenset[Hashable]:
+        """The scores with which the last timeline has come nearer to a failure than any before."""
+        scores = (self._current.nearest or {}).items()
+        return frozenset(
+            (measure, score)
+            for measure, score in scores
+            if is_within_reach(measure, score) and score >= self._best.get(measure, score)
+        )
+
     def __iter__(self) -> Iterator[_Play]:
         """Yield functions that each play the next timeline on a new subject."""
         yield from self._begin()
         for number in count():
             has_varied = False
             for measure in self._measures_in_turn(number):
-                if self._left > 0:
-                    has_varied |= yield from self._vary(measure, SIZES[number % len(SIZES)])
+                has_varied |= yield from self._vary(measure, SIZES[number % len(SIZES)])
             if not has_varied:
                 return
 
     def _begin(self) -> Iterator[_Play]:
         """Play each kind of disturbance once, with the slowest containers that can start."""
-        half = self._left / 2
         for assumptions in (*reversed(self._space.timings()), LUCKIEST):
             if (start := (yield from self._measure((assumptions, ())))) is not None:
-                if (fullest := (yield from self._fill_quota(start, half))) is not start:
-                    yield from self._try_each_kind(fullest, Measure.USED_QUOTA, half)
-                yield from self._try_each_kind(start, Measure.MISSING_PODS, half)
+                if (fullest := (yield from self._fill_quota(start))) is not start:
+                    yield from self._try_each_kind(fullest, Measure.USED_QUOTA)
+                yield from self._try_each_kind(start, Measure.MISSING_PODS)
                 return
 
-    def _try_each_kind(self, parent: Measured, measure: Measure, reserve: float) -> Iterator[_Play]:
+    def _try_each_kind(self, parent: Measured, measure: Measure) -> Iterator[_Play]:
         moves = further_moves(parent, measure, {})
         for move in takewhile(lambda each: not each.place + each.target, moves):
-            if self._left > reserve and move.kind != WAIT:
+            if self.spent < self._first_steps and move.kind != WAIT:
                 yield from self._measure((parent.timeline.assumptions, (*parent.moves, move)))
 
-    def _fill_quota(self, run: Measured, reserve: float) -> Generator[_Play, None, Measured]:
+    def _fill_quota(self, run: Measured) -> Generator[_Play, None, Measured]:
         """Prolong an undisturbed run for as long as it uses more and more of a quota."""
         wait = Move(Measure.USED_QUOTA, 0, WAIT, 0)
-        while WAIT in run.kinds and self._left > reserve:
+        while WAIT in run.kinds and self.spent < self._first_steps:
             longer = yield from self._measure((run.timeline.assumptions, (*run.moves, wait)))
             if longer is None or _most_used_quota(longer) <= _most_used_quota(run):
                 break
             run = longer
-            self._renew_steps()
         return run
 
     def _measures_in_turn(self, number: int) -> list[str]:
@@ -137,7 +138,7 @@ class ClimbSearch:
                 child = yield from self._measure(recipe)
                 if change and child is not None and _is_dead_end(parent, child, measure):
                     ineffective.add(change)
-                if self.played > played or self._left <= 0:
+                if self.played > played:
                     self._turns[key] += 1
                     return True
             self._variations[key] = None
@@ -174,7 +175,7 @@ class ClimbSearch:
         elif (cost := self._start_cost(assumptions)) is None:
             return None
         else:
-            self._left -= cost
+            self.spent += cost
         self._current = Measured(
             parent.timeline if parent else Timeline(assumptions=assumptions), moves
         )
@@ -189,8 +190,8 @@ class ClimbSearch:
         try:
             self._player.play(subject, parent, played)
         finally:
-            self._left -= small_steps_checked() - steps + subject.library_work
-            self._left -= REPLAYED_STEP_COST * (1 + len(subject.run.actions) - actions)
+            self.spent += small_steps_checked() - steps + subject.library_work
+            self.spent += REPLAYED_STEP_COST * (1 + len(subject.run.actions) - actions)
 
     def _record(self, recipe: Recipe, played: Measured) -> Measured | None:
         if played.nearest is None:
@@ -202,22 +203,12 @@ class ClimbSearch:
         self.largest = max(self.largest, played.size)
         for measure, score in played.nearest.items():
             if measure not in self._best or score > self._best[measure]:
-                self._note_progress(measure, score)
+                self._best[measure] = score
         if len(played.moves) == 1:
             kind = played.moves[0].kind
             for measure, score in played.nearest.items():
                 self._effects[measure][kind] = max(self._effects[measure].get(kind, score), score)
         return played
-
-    def _note_progress(self, measure: str, score: Score) -> None:
-        self._best[measure] = score
-        if is_within_reach(measure, score):
-            self._renew_steps()
-
-    def _renew_steps(self) -> None:
-        added = min(PATIENCE * self._steps - self._left, self._reserve)
-        self._left += added
-        self._reserve -= added
 
 
 def _most_used_quota(run: Measured) -> int:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterator, Sequence
 from functools import partial
 
 from attrs import evolve
@@ -21,25 +21,24 @@ from wavetank.search.timelines.timeline import SchedulePoint, Timeline
 MIN_DISTURBANCES = 3
 """The search is left out if the limits allow fewer, since the pairs cover those."""
 
-MIN_SETS = 4
-"""Number of sets that are played whatever the step limit, because the first only find support."""
-
 PROPOSAL_COST = 100
 """The number of steps that a call of the solver counts as."""
 
 
 class LineageSearch:
-    """The search for failing sets of up to ``size`` disturbances, with a limit of ``steps``.
+    """The search for failing sets of up to ``size`` disturbances.
 
     - ``timeline``: the one that is being played, or was played last.
     - ``chosen``, ``waits``: the arguments of :meth:`play` for it.
     - ``known``: the step cache that all subjects must use.
+    - ``spent``: the steps of its timelines and proposals.
     - ``sets``, ``largest``: the number of sets that passed, and the most disturbances in one.
     - ``is_exhausted``: whether the solver has shown that no proposal is left.
     """
 
-    def __init__(self, steps: float, size: int, assumptions: Assumptions = LUCKIEST) -> None:
-        self.size, self._steps_left = size, steps
+    def __init__(self, size: int, assumptions: Assumptions = LUCKIEST) -> None:
+        self.size = size
+        self.spent = 0.0
         self.timeline, self.known = Timeline(assumptions=assumptions), StepCache()
         self.chosen: Sequence[Threat] = ()
         self.waits = self.is_exhausted = False
@@ -50,6 +49,11 @@ class LineageSearch:
         self._limits: dict[str, int] = {}
         self._supports: dict[Support, None] = {}
         self._present: set[Support] = set()
+
+    @property
+    def shown(self) -> frozenset[Hashable]:
+        """The supports that it has learned."""
+        return frozenset(self._supports)
 
     def __iter__(self) -> Iterator[Callable[[TimelineTarget], None]]:
         """Yield functions that each play on a new subject. Stop iterating at a failure."""
@@ -63,10 +67,10 @@ class LineageSearch:
 
         survived: list[Survived] = []
         groups = deque(range(len(self._sources)))
-        while groups and (self._steps_left > 0 or self.sets < MIN_SETS):
+        while groups:
             group = groups.popleft()
             supports = [each for each in self._supports if each.group == group]
-            self._steps_left -= PROPOSAL_COST
+            self.spent += PROPOSAL_COST
             try:
                 chosen = propose(self._threats, self._limits, self.size, supports, survived)
             except Undecided:
@@ -125,7 +129,7 @@ class LineageSearch:
                 tracker.take(action)
             subject.finish(False)
             self.largest = max(self.largest, len(self.timeline.disturbances))
-        self._steps_left -= len(subject.run.actions) - start
+        self.spent += len(subject.run.actions) - start
         self._supports |= tracker.replacements
         self._present |= {*tracker.initial.values(), *tracker.replacements} - tracker.lost
 

@@ -90,7 +90,7 @@ class CallPlaces:
 
     - ``path``: the calls that the rule made. Another path has other places.
     - ``groups``: the further injections that are possible.
-    - ``repairs``: those that only end an earlier one: the early repairs, and the late writes.
+    - ``repairs``, ``late_writes``: those that only end an earlier one.
     - ``is_procedure``: whether the rule is one, and so does not count as a disturbance.
     - ``has_failed_call``: whether one of its calls has returned an error.
     - ``call``: the call itself, with the injections that it already has.
@@ -104,6 +104,7 @@ class CallPlaces:
     has_failed_call: bool = False
     call: RuleChoice | None = field(default=None, eq=False)
     delays: list[Injection] = field(factory=list)
+    late_writes: list[Injection] = field(factory=list)
 
 
 @define

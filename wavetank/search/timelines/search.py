@@ -4,8 +4,9 @@ Timelines are found by playing them. Each one that has played out offers *slots*
 more disturbance. The search visits the slots of a stage in turn and tries one disturbance per
 visit, so a search that stops at its limit has sampled all of them evenly. It is deterministic.
 
-A step of the search takes the first task of the queue (``tasks.py``), plays one visit of it
-(``visits.py``), charges the stage for the steps, and queues the tasks that extend the timeline.
+A step of the search takes the first task of a part of its queue (``tasks.py``), plays one visit of
+it (``visits.py``), and queues the tasks that extend the timeline. A hunt iterates over the stages
+in their order. In a test, the engine lets the parts take turns.
 
 Other processes may play the :meth:`~TimelineSearch.upcoming` visits ahead of time. The search takes
 their results in its own order, so it is the same with any number of processes.
@@ -14,24 +15,22 @@ their results in its own order, so it is the same with any number of processes.
 from __future__ import annotations
 
 from collections import Counter, deque
-from collections.abc import Callable, Hashable, Iterable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from functools import partial
+from itertools import chain, count
 from math import inf
 from random import Random
-from typing import Self
 
 from attrs import evolve
 
-from wavetank.core.output.brief import briefly
 from wavetank.core.runs.step_cache import StepCache
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
-from wavetank.search.timelines.coverage import STAGE_TITLES, TimelineCoverage
+from wavetank.search.timelines.coverage import TimelineCoverage
 from wavetank.search.timelines.explored import ExploredStates
 from wavetank.search.timelines.injection_points import InjectionPriority
 from wavetank.search.timelines.inside_rules import CallPlaces, Tier
 from wavetank.search.timelines.target import TimelineTarget, Unfinished
-from wavetank.search.timelines.tasks import Task, TaskQueue
+from wavetank.search.timelines.tasks import PARTS_OF_STAGES, STAGE_OF_PART, Part, Task, TaskQueue
 from wavetank.search.timelines.timeline import RuleChoice, Timeline
 from wavetank.search.timelines.visits import MAX_CACHED_STEPS as MAX_CACHED_STEPS
 from wavetank.search.timelines.visits import SearchStage as SearchStage
@@ -49,17 +48,14 @@ REPLAYED_STEP_COST = 0.25
 STAGE_SHARES = {
     SearchStage.SINGLES: 6.0,
     SearchStage.RETRIES: 0.2,
-    SearchStage.INSIDE: 0.0,
-    SearchStage.REPAIRS: 0.0,
     SearchStage.VARIATIONS: 1.5,
     SearchStage.PAIRS: 2.0,
-    SearchStage.INSIDE_PAIRS: 0.0,
-    SearchStage.DELAYS: 0.0,
 }
-"""Each stage's step limit, as a multiple of the search's ``steps``.
+"""Each stage's step limit, as a multiple of the search's ``steps``. The others have no steps."""
 
-The stages inside rules have a budget of their own (:meth:`TimelineSearch.set_limit`).
-"""
+_PARTS_OF_TIERS = dict(zip(Tier, PARTS_OF_STAGES[SearchStage.INSIDE], strict=True))
+
+_SEARCH_NUMBERS = count()
 
 
 class TimelineSearch:
@@ -68,15 +64,13 @@ class TimelineSearch:
     - ``steps``: the unit of the stages' limits, in small steps (``STAGE_SHARES``).
     - ``max_disturbances``: 1 leaves out the pairs. It also limits the sequences of Job retries.
     - ``assumptions``: those of the targets, which each timeline records.
-    - ``later_share``: the share of their usual limits that other timings and pairs get. With 0,
-      only singles are played.
+    - ``only_singles``: whether the later stages get no steps.
     - ``is_shareable``: whether other processes may play its visits. Each slot then has its own
       random numbers, and a visit's cost does not depend on what ``known`` really holds.
-    - ``has_early_pairs``: whether the pairs at the main places come before the other timings.
     - ``known``: the step cache that all targets must use.
     - ``timeline``: the one that is being played, or was played last.
-    - ``spent``: the steps that have been charged to the limits.
-    - ``assured``: for a tier, the number of injections up to which it ignores the step limit.
+    - ``spent``: the steps of each stage's visits.
+    - ``shown``: the situations that the last of them has reached.
     """
 
     def __init__(
@@ -84,38 +78,27 @@ class TimelineSearch:
         steps: float,
         max_disturbances: int = 2,
         assumptions: Assumptions = LUCKIEST,
-        later_share: float = 1.0,
         *,
+        only_singles: bool = False,
         is_shareable: bool = False,
-        has_early_pairs: bool = False,
     ) -> None:
         self.known = StepCache()
         self.timeline = Timeline(assumptions=assumptions)
         self.is_shareable = is_shareable
-        self.spent = 0.0
-        self.assured: dict[Tier, float] = {}
+        self.spent = dict.fromkeys(SearchStage, 0.0)
+        self.shown: frozenset[Hashable] = frozenset()
+        self._number = next(_SEARCH_NUMBERS)
         self._max_disturbances = max_disturbances
-        self._has_only_singles = not later_share
+        self.has_only_singles = only_singles
         self._random = None if is_shareable else Random(0)
-        self._queue = TaskQueue(self._random, has_early_pairs=has_early_pairs)
+        self._queue = TaskQueue(self._random)
         self._explored = ExploredStates()
-
-        # The steps that each stage has left, what it has used, and where iteration pauses.
-        self._limits = {
-            stage: share * steps * (1 if stage is SearchStage.SINGLES else later_share)
-            for stage, share in STAGE_SHARES.items()
-        }
-        if later_share:  # a Job has its longest run under the assumptions with a small share
-            self._limits[SearchStage.RETRIES] /= later_share
-        self._spent_in = dict.fromkeys(SearchStage, 0.0)
-        self._visits_in: Counter[SearchStage] = Counter()
-        self._charges: Counter[SearchStage] = Counter()
-        self._pause_at = inf
-        self._last_stage: float = max(SearchStage)
+        self._limits = dict.fromkeys(SearchStage, 0.0)
+        for stage in [SearchStage.SINGLES] if only_singles else STAGE_SHARES:
+            self._limits[stage] = STAGE_SHARES[stage] * steps
 
         # What has been played.
         self._coverage = TimelineCoverage()
-        self._played_stage = SearchStage.SINGLES
         self._unfinished: Counter[SearchStage] = Counter()
         self._slot_sizes: dict[Hashable, list[int]] = {}
         self._cached_actions = 0
@@ -132,108 +115,68 @@ class TimelineSearch:
         self._queue.waiting.clear()
         for each in singles:
             timeline = evolve(each, assumptions=self.timeline.assumptions)
-            self._queue.add_timeline(Task(SearchStage.SINGLES, timeline), InjectionPriority.MAIN, 0)
-
-    def continue_until(self, last_stage: float, steps: float = inf) -> Self:
-        """Let iteration pause after a stage or ``MAIN_PAIRS``, or after this many further steps."""
-        self._last_stage = last_stage
-        self._pause_at = self.spent + steps
-        return self
+            self._queue.add_timeline(Task(Part.SINGLES, timeline), InjectionPriority.MAIN, 0)
 
     def __iter__(self) -> Iterator[Callable[[TimelineTarget], None]]:
-        """Yield functions that each play the next timeline on a new target.
+        """Yield functions that each play the next timeline on a new target, stage after stage.
 
         What the target raises passes through them, and ``timeline`` then says what was played.
         """
-        while self._has_next():
-            yield partial(self._play, self._queue.pop())
+        while (part := self._first_part()) is not None:
+            yield self.take(part)
 
-    def _has_next(self) -> bool:
-        """Set aside the tasks of a stage that has reached its limit. Return whether any is left."""
-        while (first := self._queue.first()) is not None:
-            if self._may_play(first.task, self._limits):
-                return first.position <= self._last_stage and self.spent < self._pause_at
-            self._queue.skip_first()
-        return False
-
-    def _may_play(self, task: Task, limits: dict[SearchStage, float]) -> bool:
-        group = task.ordered_group
-        assured = self.assured.get(group.tier, 0) if group else 0
-        return limits[task.stage] > 0 or self._visits_in[task.stage] < assured
-
-    def upcoming(self) -> Iterator[Visit]:
-        """Yield the next visit, and then those that will probably follow within the limits.
-
-        The search must not advance while this iterator is in use.
-        """
-        if not self._has_next():
-            return
-        assert self.stage is not None
-        limits = dict(self._limits)
-        limits[self.stage] = min(limits[self.stage], self._pause_at - self.spent)
-        for entry, ahead in self._queue.upcoming():
-            task = entry.task
-            if not self._may_play(task, limits) or entry.position > self._last_stage:
-                return
-            yield task.visit(ahead)
-            limits[task.stage] -= self._spent_in[task.stage] / max(self._visits_in[task.stage], 1)
-
-    def accept(self, result: VisitResult) -> None:
-        """Advance by the first of the :meth:`upcoming` visits, which was played elsewhere."""
-        self._record(self._queue.pop(), result)
+    def _first_part(self) -> Part | None:
+        return min(filter(self.has_next, self._queue.waiting), default=None)
 
     @property
     def stage(self) -> SearchStage | None:
         """The stage of the next timeline, or None if the search has ended or reached its limits."""
-        first = self._queue.first()
-        return None if first is None else first.task.stage
+        part = self._first_part()
+        return None if part is None else STAGE_OF_PART[part]
 
-    def describe_stage(self) -> str:
-        """Return a phrase such as ``pairs`` for the timeline that was played last."""
-        return briefly([STAGE_TITLES[self._played_stage]])[0]
+    @property
+    def with_timer_offsets(self) -> Sequence[tuple[Timeline, SearchStage, tuple[str, ...]]]:
+        """That list of its coverage, which is costly to get as a whole."""
+        return self._coverage.with_timer_offsets
 
-    def count_timelines(self) -> Counter[str]:
-        """Return the numbers of timelines ``played`` and ``left``; none before it has begun."""
-        coverage = self.coverage() if self.spent else TimelineCoverage()
-        return Counter(played=coverage.played.total(), left=coverage.left.total())
+    def has_next(self, part: Part) -> bool:
+        """Return whether a part has a further timeline, within the limit of its stage."""
+        stage = STAGE_OF_PART[part]
+        return bool(self._queue.waiting.get(part)) and self.spent[stage] < self._limits[stage]
+
+    def take(self, part: Part) -> Callable[[TimelineTarget], None]:
+        """Return a function that plays the next timeline of a part on a new target."""
+        return partial(self._play, self._queue.pop(part))
+
+    def upcoming(self, part: Part) -> Iterator[Visit]:
+        """Yield the next visit of a part, and then those that will probably follow.
+
+        The search must not advance while this iterator is in use.
+        """
+        for task, ahead in self._queue.upcoming(part):
+            yield task.visit(self._number, ahead)
+
+    def accept(self, part: Part, result: VisitResult) -> None:
+        """Advance by the first of the :meth:`upcoming` visits, which was played elsewhere."""
+        self._record(self._queue.pop(part), result)
 
     def lift_limit(self, stage: SearchStage) -> None:
         """Let a stage run to its end, for a caller that stops the search itself."""
         self._limits[stage] = inf
 
-    def set_limit(self, stage: SearchStage, steps: float) -> None:
-        """Give a stage this many steps, in place of its share."""
-        self._limits[stage] = steps
-
-    def lower_limit(self, stage: SearchStage, steps: float) -> None:
-        """Take steps from a stage, for a caller that spends them itself."""
-        self._limits[stage] -= steps
-
-    def add_charge(self, stage: SearchStage, steps: int) -> None:
-        """Charge each timeline of a stage for this many further steps."""
-        self._charges[stage] += steps
-
-    @contextmanager
-    def postponing_singles(self, after: float) -> Iterator[None]:
-        """Within the block, go on to the next stages ``after`` this many steps of singles."""
-        withheld = max(self._limits[SearchStage.SINGLES] - after, 0)
-        self._limits[SearchStage.SINGLES] -= withheld
-        yield
-        self._limits[SearchStage.SINGLES] += withheld
-        self.extend(0)
-
     def extend(self, steps: int) -> bool:
         """Give each stage more steps, for another iteration. Return whether anything is left."""
-        self._limits = {stage: max(left, 0) + steps for stage, left in self._limits.items()}
-        self._queue.restore_skipped()
-        return bool(self._queue.waiting)
+        self._limits = {
+            stage: max(limit, self.spent[stage]) + steps for stage, limit in self._limits.items()
+        }
+        return any(self._queue.waiting.values())
 
     def coverage(self) -> TimelineCoverage:
         """Return what has been played so far, and what has not."""
         left = self._unfinished.copy()
         is_estimate: set[SearchStage] = set()
         means = {shape: round(sum(sizes) / len(sizes)) for shape, sizes in self._slot_sizes.items()}
-        for _, _, task in (*self._queue.skipped, *self._queue.waiting):
+        for _, _, task in chain.from_iterable(self._queue.waiting.values()):
             if task.slot is None:
                 left[task.stage] += 1
             elif task.choices is not None:
@@ -255,7 +198,7 @@ class TimelineSearch:
     # One visit.
 
     def _play(self, task: Task, target: TimelineTarget) -> None:
-        player = VisitPlayer(task.visit(), self.known, self._random, self._explored)
+        player = VisitPlayer(task.visit(self._number), self.known, self._random, self._explored)
         replayed = self.known.replayed_steps
         try:
             player.play(target)
@@ -273,15 +216,12 @@ class TimelineSearch:
         By default, its prefix counts as cached if one process would have had room for it.
         """
         self.timeline = result.timeline
-        self._played_stage = task.stage
+        self.shown = result.shown
         if cached_steps is None:
             cached_steps = min(result.prefix_steps, task.cached_steps)
         cost = result.steps - cached_steps + REPLAYED_STEP_COST * (1 + result.actions)
-        cost += self._charges[task.stage] + result.library_work
-        self.spent += cost
-        self._limits[task.stage] -= cost
-        self._spent_in[task.stage] += cost
-        self._visits_in[task.stage] += 1
+        cost += result.library_work
+        self.spent[task.stage] += cost
         self._rejected_openings += result.is_rejected
         self._add_openings(result.openings)
         self._advance_slot(task, result)
@@ -316,17 +256,16 @@ class TimelineSearch:
             cached_steps = inf
         if len(timeline.disturbances) < max(self._max_disturbances, 1):
             for slot in result.slots:
-                stage = _stage_of(slot, timeline)
-                is_last = stage is SearchStage.PAIRS or self._has_only_singles
+                part = _part_of(slot, timeline)
+                is_last = STAGE_OF_PART[part] is SearchStage.PAIRS or self.has_only_singles
                 slot = evolve(slot, is_last=is_last)
-                self._queue.add_slot(Task(stage, timeline, slot, cached_steps))
+                self._queue.add_slot(Task(part, timeline, slot, cached_steps))
         if result.places is not None:
             self._open_call(parent, timeline, result.places, cached_steps)
-        has_injection = bool(timeline.injected())
-        stage = SearchStage.REPAIRS if has_injection else SearchStage.VARIATIONS
-        rank = InjectionPriority.BUSY if has_injection else InjectionPriority.TIMER
+        part = Part.OTHER_REPAIRS if timeline.injected() else Part.TIMINGS_AT_TIMERS
         for order, each in enumerate(result.variations):
-            self._queue.add_timeline(Task(stage, each, cached_steps=cached_steps), rank, order)
+            task = Task(part, each, cached_steps=cached_steps)
+            self._queue.add_timeline(task, InjectionPriority.TIMER, order)
 
     def _open_call(
         self, parent: Task, timeline: Timeline, places: CallPlaces, cached_steps: float
@@ -348,7 +287,6 @@ class TimelineSearch:
         if places.is_procedure:  # its call counts as no disturbance
             size -= 1
         if size < self._max_disturbances:
-            stage = SearchStage.INSIDE if is_alone else SearchStage.INSIDE_PAIRS
             rank = InjectionPriority.TIMER
             # A rule that needs an earlier disturbance has had no injection yet, so it is first.
             if is_alone or call.rule not in self._coverage.opened_rules:
@@ -356,19 +294,28 @@ class TimelineSearch:
                 self._coverage.injections.expect(places.groups)
             slot = Slot(point, rank, is_last=size + 1 == self._max_disturbances)
             for group in places.groups:
-                self._queue.add_slot(Task(stage, prefix, slot, choices=[call], group=group))
+                part = _PARTS_OF_TIERS[group.tier] if is_alone else Part.INSIDE_PAIRS
+                self._queue.add_slot(Task(part, prefix, slot, choices=[call], group=group))
 
-        if places.repairs:
-            rank = InjectionPriority.MAIN if places.has_failed_call else InjectionPriority.TIMER
-            task = Task(SearchStage.REPAIRS, prefix, Slot(point, rank), cached_steps)
-            task.choices = [call.with_injection(each) for each in places.repairs]
-            self._queue.add_slot(task)
+        endings = {Part.LATE_WRITES: places.late_writes}
+        if places.has_failed_call:  # the repairs begin after that call
+            endings[Part.REPAIRS_AFTER_ERRORS] = places.repairs
+        else:  # in their own order, every fault would first end at once
+            random = Random(len(self._opened_calls))
+            endings[Part.OTHER_REPAIRS] = random.sample(places.repairs, len(places.repairs))
+        for part, injections in endings.items():
+            if injections:
+                task = Task(part, prefix, Slot(point, InjectionPriority.TIMER), cached_steps)
+                task.choices = [call.with_injection(each) for each in injections]
+                self._queue.add_slot(task)
 
         if is_alone or call.rule not in self._delayed_rules:
             delays = places.delays if timeline.assumptions == LUCKIEST else places.delays[-1:]
             for each in delays:
                 self._delayed_rules.add(call.rule)
-                self._queue.add_delayed(prefix.then(point, call.with_injection(each)))
+                delayed = prefix.then(point, call.with_injection(each))
+                task = Task(Part.DELAYS, delayed, cached_steps=0)
+                self._queue.add_timeline(task, InjectionPriority.MAIN, order=0)
 
     def _add_openings(self, picks: Iterable[tuple[int, ...]]) -> None:
         """Queue openings up to the limit, and keep the rest to replace those that are rejected.
@@ -381,14 +328,14 @@ class TimelineSearch:
             self._openings += 1
             opening = self._spare_openings.popleft()
             timeline = Timeline(opening, assumptions=self.timeline.assumptions)
-            task = Task(SearchStage.SINGLES, timeline)
+            task = Task(Part.SINGLES, timeline)
             self._queue.add_timeline(task, InjectionPriority.MAIN, order=-1)  # before any slot
 
 
-def _stage_of(slot: Slot, timeline: Timeline) -> SearchStage:
-    """Return the stage in which a timeline gets a further disturbance in this slot."""
+def _part_of(slot: Slot, timeline: Timeline) -> Part:
+    """Return the part in which a timeline gets a further disturbance in this slot."""
+    if slot.job is not None:
+        return Part.RETRIES if timeline.disturbances else Part.SINGLES
     if timeline.disturbances:
-        return SearchStage.PAIRS if slot.job is None else SearchStage.RETRIES
-    if slot.job is not None or slot.rank is InjectionPriority.MAIN:
-        return SearchStage.SINGLES
-    return SearchStage.VARIATIONS
+        return PARTS_OF_STAGES[SearchStage.PAIRS][slot.rank]
+    return (Part.SINGLES, *PARTS_OF_STAGES[SearchStage.VARIATIONS])[slot.rank]

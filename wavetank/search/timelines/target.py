@@ -65,6 +65,9 @@ class TimelineTarget:
     follows_jobs = True
     """Whether Jobs are disturbed at the ends of their runs, and repeating CronJobs end a run."""
 
+    checks_only_calls = False
+    """Whether the user asserts something only inside procedures."""
+
     is_disturbed = False
     """Whether a disturbance has been applied."""
 
@@ -91,6 +94,10 @@ class TimelineTarget:
     def library_work(self) -> int:
         """An estimate of what client libraries have computed in it, in small steps."""
         return 0
+
+    def shown_in_calls(self) -> frozenset[Hashable]:
+        """Return the situations that the calls of rules have reached."""
+        return frozenset()
 
     @property
     def run(self) -> Run[Any]:
@@ -126,6 +133,10 @@ class TimelineTarget:
     def rule_choices(self) -> Sequence[RuleChoice]:
         """Return a first call of each own rule that can be called now."""
         return ()
+
+    def is_decided(self) -> bool:
+        """Return whether it checks only calls, and has made them all."""
+        return False
 
     def call(self, choice: RuleChoice) -> Sequence[RuleChoice] | None:
         """Call an own rule. Return further calls to try, or None if this one is not possible."""

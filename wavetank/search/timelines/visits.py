@@ -6,8 +6,9 @@ step cache or on explored states, so any process can compute it, in any order.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Hashable, Iterator, Sequence
 from enum import IntEnum
+from math import log2
 from random import Random
 
 from attrs import define, evolve, field, frozen
@@ -55,14 +56,17 @@ from wavetank.search.timelines.timer_offsets import timer_offsets_in_run
 MAX_CACHED_STEPS = 12_000
 """Most steps that are cached for the timelines that continue them."""
 
+LENGTHS_PER_DOUBLING = 3
+"""How finely the length of a timeline distinguishes it from others with the same kinds of event."""
+
 
 class SearchStage(IntEnum):
-    """The parts of the search, in order. Each has its own step limit.
+    """The stages of the search, in the order of a hunt.
 
     ``RETRIES`` has the sequences that hit one attempt of a Job after another. ``INSIDE`` has one
     fault or interruption inside a call of a rule, and ``INSIDE_PAIRS`` adds another disturbance.
     ``REPAIRS`` ends such a fault early, which counts as no further disturbance. Nor does the time
-    between a procedure's calls, in ``DELAYS``. That stage is played after ``INSIDE``.
+    between a procedure's calls, in ``DELAYS``.
     """
 
     SINGLES = 0
@@ -97,11 +101,11 @@ class Slot:
 class Visit:
     """The task of playing a ``timeline``, either as it is or with a ``disturbance`` in a ``slot``.
 
-    - ``key``: identifies it within its search. It begins with a number that seeds its shuffles.
+    - ``key``: identifies it, by its task, its index and its search. The first seeds its shuffles.
     - ``disturbance``: None for the first visit of a slot, which lists those that are possible.
     """
 
-    key: tuple[int, int]
+    key: tuple[int, int, int]
     stage: SearchStage
     timeline: Timeline
     slot: Slot | None = None
@@ -125,6 +129,7 @@ class VisitResult:
       themselves, or at its limit while a Job was running.
     - ``peers``: the pods and hosts that started or stopped after a single disturbance.
     - ``timer_offsets``: those on which the timeline can depend.
+    - ``shown``: the situations that it has reached, in terms so coarse that few runs add one.
     """
 
     timeline: Timeline
@@ -146,6 +151,7 @@ class VisitResult:
     places: CallPlaces | None = None
     peers: Sequence[Peer] = ()
     timer_offsets: tuple[str, ...] = ()
+    shown: frozenset[Hashable] = frozenset()
 
 
 class VisitPlayer:
@@ -191,6 +197,7 @@ class VisitPlayer:
         finally:
             result.steps, result.actions = self._progress(target)
             result.library_work = target.library_work
+            result.shown = target.shown_in_calls() | {_shape_of(result)}
             result.has_repeated = target.has_repeated
             result.has_left_job_running = target.schedule.has_left_job_running
 
@@ -268,6 +275,8 @@ class VisitPlayer:
         stage = self._visit.stage
         if stage is not SearchStage.SINGLES:
             target.check_only_claims()
+            if target.is_decided():
+                return
         if stage is SearchStage.PAIRS:
             # The steps after an explored state are skipped, but count as if they had been taken.
             steps, actions = self._explored.play_to_end(target, lambda: self._progress(target))
@@ -300,6 +309,8 @@ class VisitPlayer:
                 result.places = target.places_of_last_call()
             if target.schedule.outages.ends_in(0):
                 points = InjectionPoints(target)
+        if target.is_decided():
+            return
         settle_and_recover_briefly(target, points)
         target.finish(False)
         if points is not None:
@@ -333,14 +344,14 @@ class VisitPlayer:
         if target.follows_jobs and not result.timeline.disturbances:
             job_runs = JobRunPoints(control_plane_of(target.run.state))
         points = InjectionPoints(target, job_runs)
-        may_be_disturbed = target.may_be_disturbed()
+        may_be_disturbed = target.may_be_disturbed() and not target.is_decided()
         settle_and_recover(target, points=points)
         target.finish(rank is InjectionPriority.MAIN)
         if may_be_disturbed:
             result.slots = _slots_at(points, rank)
             if job_runs is not None:
                 result.slots += _job_slots(job_runs)
-        if rank is InjectionPriority.MAIN:
+        if rank is InjectionPriority.MAIN and not target.checks_only_calls:
             result.variations = list(_timeline_variations(target, result.timeline, points))
 
     def _play_retries(self, target: TimelineTarget, job: RunningJob) -> None:
@@ -352,12 +363,26 @@ class VisitPlayer:
         self.result.slots = _job_slots(job_runs) if may_be_disturbed else []
 
 
+def _shape_of(result: VisitResult) -> Hashable:
+    """Return the kinds of a timeline's events, and the rough number of actions that they caused.
+
+    The states themselves would not do, since a worker skips those that only it has explored.
+    """
+    timeline = result.timeline
+    events = (*(each for _, each in timeline.disturbances), *timeline.injected())
+    kinds = tuple(getattr(each, "rule", type(each).__name__) for each in events)
+    actions = max(result.actions - result.prefix_actions, 1)
+    return kinds, round(LENGTHS_PER_DOUBLING * log2(actions))
+
+
 def _candidates(
     target: TimelineTarget, slot: Slot, request: Action | None
 ) -> list[list[Disturbance]]:
     """Return the disturbances that are possible in a slot, by kind. ``request`` is next, if any."""
     state = target.run.state
-    if slot.point.small_steps is not None:
+    if target.is_disturbed and target.checks_only_calls:  # no call would follow it
+        actions = []
+    elif slot.point.small_steps is not None:
         actions = request_faults(target.rules, state, getattr(request, "process", ""))
     else:
         actions = target.select(possible_disturbances(target.rules, state))

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator
 from contextlib import AbstractContextManager, contextmanager
+from contextvars import ContextVar
 from copy import copy
 from functools import partial
 from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar
 
 from hypothesis import Phase, core, settings
 
+from wavetank.core.context_variables import setting
 from wavetank.core.defects.bank import defect_named, put_back
 from wavetank.stateful.claims.claims import instance_claims
 from wavetank.stateful.claims.subject_records import SubjectRecords
@@ -46,6 +48,8 @@ if TYPE_CHECKING:
 
 P = ParamSpec("P")
 T = TypeVar("T")
+
+_UNDER_CONDITIONS: ContextVar[MachineClass | None] = ContextVar("under_conditions", default=None)
 
 
 class MachineTest:
@@ -86,6 +90,7 @@ class MachineTest:
         self.cluster = ClusterUnderTest(self._load_setup, self.uses)
 
         self._totals: MachineTotals | None = None
+        self._random_totals: MachineTotals | None = None
         self.availability = WorstAvailability()
         self.random_runs = RandomRunPlan()
         self.subjects = SubjectRecords(ignored_claims)
@@ -147,11 +152,20 @@ class MachineTest:
 
     def runs_counted(self) -> int:
         """Return the number of random runs that have finished."""
-        return 0 if self._totals is None else self._totals.counts.runs
+        totals = self._random_totals or self._totals
+        return 0 if totals is None else totals.counts.runs
+
+    def count_random_runs(self) -> None:
+        """Add the runs of :meth:`for_random_runs` to the totals."""
+        assert self._random_totals is not None
+        self.totals.add_worker(self._random_totals)
+        self._random_totals = None
 
     def reset_totals(self) -> None:
         """Count from zero, because the searches start again."""
         self._totals = None
+        self._random_totals = None
+        self.random_runs = RandomRunPlan()
         withdraw_totals(self.machine)
 
     def restart_in_worker(self) -> None:
@@ -178,6 +192,13 @@ class MachineTest:
         )
         test.cluster.allow(self.uses.allowed | self.uses.seen)
         return test
+
+    def for_random_runs(self) -> MachineTest:
+        """Return a copy that counts its runs apart, since they depend on the seed."""
+        self._random_totals = self.totals.for_worker(self.totals.warnings)
+        other = copy(self)
+        other._totals = self._random_totals
+        return other
 
     def for_fixed_runs(self) -> MachineTest:
         """Return a copy that adds its runs only to the repeatable totals, which begin here."""
@@ -249,8 +270,15 @@ class MachineTest:
     @contextmanager
     def case_conditions(self) -> Iterator[None]:
         """Run the block as a test case runs: guarded, with the injected bug and watched queries."""
+        if _UNDER_CONDITIONS.get() is self.machine:  # a bug can be injected only once
+            yield
+            return
         placements = watching_placements(self.options)
-        with guarding(self.refusals), case_conditions(self.options.defect, placements):
+        with (
+            setting(_UNDER_CONDITIONS, self.machine),
+            guarding(self.refusals),
+            case_conditions(self.options.defect, placements),
+        ):
             yield
 
 

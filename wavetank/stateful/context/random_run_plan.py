@@ -35,6 +35,7 @@ class RandomRunPlan:
     - ``default_share``: the share that they get of the default ``max_examples``.
     - ``wants_sequences``: whether the present ones are sequences of the user's rules.
     - ``library_work``: that of the first call of a procedure which has had any.
+    - ``is_released``: whether the timelines have ended.
     """
 
     slice: str = ""
@@ -42,6 +43,8 @@ class RandomRunPlan:
     default_share: float = 1.0
     wants_sequences: bool = False
     library_work: int = 0
+    is_released: bool = False
+    _has_left_slice: bool = False
 
     def note_library_work(self, work: int) -> None:
         """Record what the libraries have computed in a call of a procedure."""
@@ -54,7 +57,6 @@ class RandomRunPlan:
 
     def follow_timelines(self, totals: MachineTotals, *, checks_alike: bool) -> None:
         """Make fewer runs, and keep them on the slice, if they check only what timelines do."""
-        self.slice = ""
         self.whole_cluster_share = min(MAX_PODS_FOR_ALL_RUNS / max(totals.reducible_pods, 1), 1)
         if totals.scope is None or not checks_alike:
             return
@@ -81,11 +83,21 @@ class RandomRunPlan:
         """Put all later runs on the whole cluster."""
         self.slice = ""
 
-    def leave_slice(self, totals: MachineTotals) -> None:
-        """Continue on the whole cluster, since a run has needed it, and say so in the summary."""
+    def leave_slice(self) -> None:
+        """Continue on the whole cluster, since a run has needed it."""
         self.use_whole_cluster()
-        line = "a random run left the slice, so later ones used all workloads"
-        totals.add_slice_lines([detail(line)])
+        self._has_left_slice = True
+
+    def release(self) -> None:
+        """Record that the timelines have ended, so that the plan is final."""
+        self.is_released = True
+
+    def describe(self) -> Iterator[str]:
+        """Yield a line if the runs have begun on a slice."""
+        if self._has_left_slice:
+            yield detail("a random run left the slice, so later ones used all workloads")
+        elif self.slice:
+            yield detail("the random runs were on that slice too")
 
 
 def _leaves_calls_to_random_runs(totals: MachineTotals) -> bool:

@@ -16,7 +16,6 @@ from hypothesis import settings
 from wavetank.core.output.brief import labelled, with_brief
 from wavetank.core.traces.disturbances import is_disturbance
 from wavetank.engine.search_order import SearchOrder
-from wavetank.engine.timelines import play_search
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.plurals import format_count, plural_of
 from wavetank.model.api.service import Service
@@ -80,19 +79,16 @@ class _Survey:
 
     def play(self) -> None:
         """Play the timelines under all assumptions, until every subject has failed."""
-        order = SearchOrder(self._client)
-        for search in order:
-            while (
-                not self._is_complete()
-                and (outcome := play_search(self._client, search, False)).failing_timeline
-            ):
-                if outcome.failure is None:
-                    self._cut_short[f"an error: {outcome.bad_input}"] += 1
-                else:
-                    self._set_aside(outcome.failure, search.timeline.assumptions)
-            if self._is_complete():
+        order = SearchOrder(self._client, is_counted=False)
+        while not self._is_complete():
+            outcome = order.play()
+            if outcome.timeline is None:
+                self._played = order.coverage()
                 return
-        self._played = order.coverage()
+            if outcome.failure is None:
+                self._cut_short[f"an error: {outcome.bad_input}"] += 1
+            else:
+                self._set_aside(outcome.failure, outcome.timeline.assumptions)
 
     def _is_complete(self) -> bool:
         """Return whether every subject of every claim has failed."""

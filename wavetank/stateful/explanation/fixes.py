@@ -31,7 +31,6 @@ from wavetank.engine.fixes.search import FIX_TITLE, not_tried, search_for_fix
 from wavetank.engine.fixes.trials import FailedTest, Refutation, SeparateClaims
 from wavetank.engine.reduction import repeat_on_slice
 from wavetank.engine.search_order import SearchOrder
-from wavetank.engine.timelines import play_search
 from wavetank.invariants.feasibility.z3_checks import recording_questions
 from wavetank.invariants.plurals import format_count
 from wavetank.manifests.overlay import Overlay, reading_through
@@ -233,17 +232,17 @@ class _MachineTrials:
         client = MachineClient(machine, self._wanted)
         reduction = self._test.cluster.slice_of(self._original)
         with suppress(OutsideSlice), client.setups.reduced(reduction):
-            for search in SearchOrder(client).singles():
-                outcome = play_search(client, search, is_counted=False)
-                if outcome.bad_input is not None:
-                    raise BadInput(str(outcome.bad_input))
-                if outcome.failure is not None and reduction is not None:
-                    outcome = repeat_on_slice(client, reduction, outcome)
-                if outcome.failure is not None:
-                    model = outcome.failure.run.model
-                    timeline = Timeline.from_json(model, outcome.failing_timeline or "")
-                    self._failures.insert(0, timeline or outcome.failure.script)
-                    return _refutation(outcome.failure)
+            order = SearchOrder(client, is_counted=False)
+            outcome = order.play_singles(order.singles())
+            if outcome.bad_input is not None:
+                raise BadInput(str(outcome.bad_input))
+            if outcome.failure is not None and reduction is not None:
+                outcome = repeat_on_slice(client, reduction, outcome)
+            if outcome.failure is not None:
+                model = outcome.failure.run.model
+                timeline = Timeline.from_json(model, outcome.failing_timeline or "")
+                self._failures.insert(0, timeline or outcome.failure.script)
+                return _refutation(outcome.failure)
         return None
 
 

@@ -16,6 +16,7 @@ from hypothesis.reporting import reporter
 
 from wavetank.stateful.hypothesis_api.overhead import (
     skip_wavetank_constant_scan,
+    with_present_statistics,
     without_statistics,
 )
 
@@ -32,6 +33,7 @@ def run_in_hypothesis_test(work: Callable[[], T], wanted: settings | None = None
     if currently_in_test_context():
         return work()
     outcome: Future[T] = Future()
+    statistics_of_caller = with_present_statistics()
 
     @settings(
         max_examples=1,
@@ -43,7 +45,7 @@ def run_in_hypothesis_test(work: Callable[[], T], wanted: settings | None = None
     @given(st.none())
     def run_once(_: None) -> None:
         try:
-            with local_settings(wanted or settings()):
+            with local_settings(wanted or settings()), statistics_of_caller:
                 outcome.set_result(work())
         except BaseException as error:  # Hypothesis would run it again
             outcome.set_exception(error)

@@ -107,6 +107,12 @@ def without_statistics() -> AbstractContextManager[object]:
     return nullcontext() if collector is None else collector.with_value(None)
 
 
+def with_present_statistics() -> AbstractContextManager[object]:
+    """Return what lets a later block's tests report those figures as they would now."""
+    collector = getattr(sys.modules.get(_STATISTICS_MODULE), "collector", None)
+    return nullcontext() if collector is None else collector.with_value(collector.value)
+
+
 @contextmanager
 def unformatted_assertions() -> Iterator[list[object]]:
     """Keep pytest from formatting the operands of the block's failed ``assert`` statements.

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Hashable
 from typing import Any
 
 from attrs import define, field
@@ -20,7 +21,7 @@ from wavetank.model.faults import fault_rule_label
 class RunCounts:
     """What the model has done in the runs of one test.
 
-    - ``runs``: the random runs.
+    - ``runs``: the distinct random runs.
     - ``drawn_runs``: those for which Hypothesis has drawn durations or a placement.
     - ``scenarios``: the scenarios that were screened between the runs.
     - ``has_walked``: whether the test has taken a random walk.
@@ -44,9 +45,15 @@ class RunCounts:
     targets: set[str] = field(factory=set)
     reached: set[str] = field(factory=set)
     refinement: RefinementCoverage = field(factory=Counter)
+    _scripts: set[int] = field(factory=set)
 
-    def add_run(self, start: Run[Any], run: Run[Any], steps: int | None, is_drawn: bool) -> None:
+    def add_run(
+        self, start: Run[Any], run: Run[Any], steps: int | None, is_drawn: bool, script: Hashable
+    ) -> None:
         """Add a random run, of which the first ``steps`` actions count (None: all)."""
+        if hash(script) in self._scripts:
+            return
+        self._scripts.add(hash(script))
         self.runs += 1
         self.drawn_runs += is_drawn
         self.steps += (len(run.actions) if steps is None else steps) - len(start.actions)
@@ -87,7 +94,9 @@ class RunCounts:
                 self.operations[OPERATION_NAMES[row.name]] += kinds[row.action]
 
     def add_worker(self, other: RunCounts) -> None:
-        """Add the timelines that a worker has played."""
+        """Add the runs that were counted elsewhere, as by a worker."""
+        self.runs += other.runs
+        self.drawn_runs += other.drawn_runs
         self.steps += other.steps
         self.faults.update(other.faults)
         self.untolerated |= other.untolerated

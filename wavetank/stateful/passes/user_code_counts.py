@@ -76,6 +76,8 @@ class UserCodeCounts:
         self.calls = {name: count + other.calls[name] for name, count in self.calls.items()}
         self.unevaluated &= other.unevaluated
         self.sampled |= other.sampled
+        self.sequences += other.sequences
+        self.selections |= other.selections
         self.requests.add(other.requests)
         self.timeouts.update(other.timeouts)
         add_matches(self.queries, other.queries)

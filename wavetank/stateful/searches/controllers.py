@@ -8,12 +8,17 @@ from attrs import define
 from hypothesis import settings
 
 from wavetank.core.models import all_custom_controllers
+from wavetank.engine.turns import Search
 from wavetank.stateful.context.case_failures import SearchFailure
 from wavetank.stateful.context.machine_test import MachineTest
 from wavetank.stateful.options.definitions import MachineKind
+from wavetank.stateful.searches.stated_length import Runs, whole_search
 
 if TYPE_CHECKING:
     from wavetank.stateful.searches.own_controllers import ControllerSearch
+
+SHARE = 30
+"""The engine's share for this search, which is the first to find most bugs of controllers."""
 
 
 @define
@@ -23,15 +28,17 @@ class _Passed:
     search: ControllerSearch | None = None
 
 
-def failure_in_controllers(test: MachineTest, wanted: settings) -> SearchFailure | None:
+def controller_searches(test: MachineTest, wanted: settings) -> list[Search[SearchFailure]]:
     """Give the user's controllers the search of a hunt, in a small cluster."""
     passed = test.state_of(_Passed)
     if passed.search is not None or (search := _new_search(test)) is None:
-        return None
-    failure = search.find_failure(wanted)
-    if failure is None:
+        return []
+
+    def runs() -> Runs:
+        yield from search.runs(wanted)
         passed.search = search
-    return failure
+
+    return [whole_search("your controllers", runs(), SHARE)]
 
 
 def repeat_controller_run(test: MachineTest, case: Any) -> SearchFailure | None:

@@ -26,7 +26,7 @@ from wavetank.core.runs.run import Run
 from wavetank.core.traces.disturbances import is_disturbance
 from wavetank.core.variants.control_plane import has_failover
 from wavetank.core.variants.restrictions import UNRESTRICTED, with_cluster_config
-from wavetank.engine.progress import show_progress
+from wavetank.engine.turns import Played
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.plurals import format_count, join_first
@@ -50,6 +50,7 @@ from wavetank.stateful.execution.scripts import MachineFailure, MachineScript, R
 from wavetank.stateful.options.machine_setup import OtherCluster
 from wavetank.stateful.options.other_configs import hunt_steps_of
 from wavetank.stateful.passes.run_counts import RunCounts
+from wavetank.stateful.searches.stated_length import Runs, work_of
 from wavetank.stateful.searches.walks import continue_run, encode_run, runs_within, shrunk_violation
 
 if TYPE_CHECKING:
@@ -61,7 +62,7 @@ MAX_NAMED = 4
 USUAL_DISTURBANCES = 3
 """From this ``max_disturbances`` on, all planned runs are made. A few of them have more."""
 
-_Runs = Callable[[Sequence[Run[Any]]], Iterable[Run[Any]]]
+_Walk = Callable[[Sequence[Run[Any]]], Iterable[Run[Any]]]
 """Makes the runs to check, from the starts of the small clusters."""
 
 
@@ -92,17 +93,16 @@ class ControllerSearch:
         self._fail_from_cold_start: set[str] = set()
         self._whole_cluster = cache(self._build_whole_cluster)
 
-    def find_failure(self, wanted: settings) -> SearchFailure | None:
-        """Return the first violation of a built-in invariant, or the first failure of a claim.
+    def runs(self, wanted: settings) -> Runs:
+        """Play the runs. One fails with a violation of a built-in invariant, or of a claim.
 
         The steps of a dismissed run may have missed the timing of its error in the whole cluster.
         So that cluster is then searched too.
         """
-        runs = partial(self._runs, wanted=wanted)
-        failure = self._first_failure(runs, is_widened=False)
-        if failure is None and self._dismissed:
-            return self._first_failure(runs, is_widened=True)
-        return failure
+        runs = partial(self._planned_and_random, wanted=wanted)
+        yield from self._check(runs, is_widened=False)
+        if self._dismissed:
+            yield from self._check(runs, is_widened=True)
 
     def repeat(self, case: Any) -> SearchFailure | None:
         """Check only the run of a failure's case."""
@@ -111,30 +111,37 @@ class ControllerSearch:
             for start in starts[case["start"] :][:1]:
                 yield continue_run(start, case["run"])
 
-        return self._first_failure(runs, is_widened=case.get("is_widened", False))
+        played = self._check(runs, is_widened=case.get("is_widened", False))
+        return next((each.failure for each in played if each.failure), None)
 
-    def _first_failure(self, runs: _Runs, *, is_widened: bool) -> SearchFailure | None:
+    def _check(self, runs: _Walk, *, is_widened: bool) -> Runs:
         whole = self._whole.config
         cluster = self._cluster
         if cluster.real_components or self._test.options.hunt_steps == 0:
-            return None
+            return
         # Elections and etcd would take most of the steps, but a claim may rely on them.
         if has_failover(whole) and self._test.options.defect is None:
             plain = evolve(cluster, control_plane=None, api_servers=1, controller_replicas=1)
-            failure = self._search(model_named(MANIFESTS_MODEL), plain, (), runs, is_widened)
-            if failure is not None or not self._deadlines:
-                return failure
-        with running(self._test.for_other_clusters()):
-            return self._search(self._whole.model, whole, self._deadlines, runs, is_widened)
+            yield from self._search(model_named(MANIFESTS_MODEL), plain, (), runs, is_widened)
+            if not self._deadlines:
+                return
+        other = self._test.for_other_clusters()
+        with_claims = self._search(self._whole.model, whole, self._deadlines, runs, is_widened)
+        while True:
+            with running(other):  # but not during the turns of other searches
+                played = next(with_claims, None)
+            if played is None:
+                return
+            yield played
 
     def _search(
-        self, model: Model[Any], whole: Any, claims: Collection[str], runs: _Runs, is_widened: bool
-    ) -> SearchFailure | None:
+        self, model: Model[Any], whole: Any, claims: Collection[str], runs: _Walk, is_widened: bool
+    ) -> Runs:
         """Search the small clusters of a ``whole`` configuration, and check these claims too."""
         constraints = ConfigConstraints(model, (), UNRESTRICTED)
         small = small_configs(whole, constraints, has_claims=bool(claims))
         if not (configs := list(map(self._with_limits, small))):
-            return None
+            return
         if is_widened:
             configs = [widened(each, whole) for each in configs]
         checker = Checker.of(model, filterfalse(is_user_invariant, self._whole.checker.invariants))
@@ -144,22 +151,29 @@ class ControllerSearch:
         for run in runs(starts):
             self._counts.add_walk(run, has_own_config=False)
             self._counts.add_disturbances(run)
-            if run.findings:
-                if not is_widened and is_due_to_omissions(run, whole):
-                    self._dismissed += 1
-                    continue
-                return SearchFailure(
-                    shrunk_violation(self._test, run), _case_of(run, starts, is_widened)
-                )
-            cluster = applicable[id(run.config)]
-            while failure := self._failure_of_claim(run, cluster):
-                if self._sees_steps_before_start(failure.name, run.config):
-                    self._fail_from_cold_start.add(failure.name)
-                    cluster = OtherCluster(run.config, cluster.claims - {failure.name})
-                    applicable[id(run.config)] = cluster
-                    continue
-                found = CaseFailure(self._machine, failure)
-                return SearchFailure.of_run(found, _case_of(run, starts, is_widened))
+            failure = None
+            if not run.findings:
+                if found := self._failure_of_any_claim(run, applicable):
+                    case = _case_of(run, starts, is_widened)
+                    failure = SearchFailure.of_run(CaseFailure(self._machine, found), case)
+            elif not is_widened and is_due_to_omissions(run, whole):
+                self._dismissed += 1
+            else:
+                case = _case_of(run, starts, is_widened)
+                failure = SearchFailure(shrunk_violation(self._test, run), case)
+            yield Played(failure, work_of(run))
+
+    def _failure_of_any_claim(
+        self, run: Run[Any], applicable: dict[int, OtherCluster]
+    ) -> MachineFailure | None:
+        """A claim that fails only from a cold start no longer applies to the run's cluster."""
+        cluster = applicable[id(run.config)]
+        while failure := self._failure_of_claim(run, cluster):
+            if not self._sees_steps_before_start(failure.name, run.config):
+                return failure
+            self._fail_from_cold_start.add(failure.name)
+            cluster = OtherCluster(run.config, cluster.claims - {failure.name})
+            applicable[id(run.config)] = cluster
         return None
 
     def _with_limits(self, small: Any) -> Any:
@@ -173,7 +187,9 @@ class ControllerSearch:
             )
         return small
 
-    def _runs(self, starts: Sequence[Run[Any]], wanted: settings) -> Iterator[Run[Any]]:
+    def _planned_and_random(
+        self, starts: Sequence[Run[Any]], wanted: settings
+    ) -> Iterator[Run[Any]]:
         """Yield the planned runs that ``max_disturbances`` allows, and then random walks."""
         options = self._test.options
         limit = options.max_disturbances
@@ -181,7 +197,6 @@ class ControllerSearch:
             disturbances = sum(is_disturbance(run.model, each) for each in run.actions)
             if limit >= USUAL_DISTURBANCES or disturbances <= limit:
                 self._planned += 1
-                show_progress(lambda: f"your controllers: {self._planned:,} planned runs")
                 yield run
         begin = {id(each.config): each for each in starts}
         walk = MultiConfigWalk(

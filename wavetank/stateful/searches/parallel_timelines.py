@@ -11,20 +11,22 @@ changes cannot be seen, such as an open file or an iterator, and its status line
 from __future__ import annotations
 
 import warnings
+from collections.abc import Callable, Iterator
 from functools import partial
 from time import monotonic
 from typing import TYPE_CHECKING, Any
 
+from wavetank.core.runs.step_cache import StepCache
 from wavetank.core.settings.jobs import dask_address, default_jobs, jobs_given
 from wavetank.engine.cpu_limit import has_cpu_limit
-from wavetank.engine.progress import show_progress
-from wavetank.engine.timelines import title_of
-from wavetank.search.timelines.search import TimelineSearch
+from wavetank.engine.progress import describe_processes
+from wavetank.search.assumptions.assumptions import Assumptions
+from wavetank.search.timelines.visits import Visit, VisitResult
 from wavetank.stateful.passes.statistics import totals_of_run
 from wavetank.stateful.searches.timeline_instances import shared_state_of, start_worker
 from wavetank.stateful.user_code.side_effects import SharedState
 from wavetank.stateful.workers.lookahead import Lookahead
-from wavetank.stateful.workers.reports import Workers
+from wavetank.stateful.workers.reports import PassReport, Workers
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine
@@ -34,44 +36,57 @@ SECONDS_BEFORE_WORKERS = 2.0
 
 
 class SharedSearch:
-    """Advances a ``search`` on instances like ``machine`` by the timelines that workers pass."""
+    """Lets workers play the ``upcoming`` visits, on instances like ``machine``."""
 
     def __init__(
-        self, machine: ModelMachine[Any], search: TimelineSearch, is_counted: bool
+        self, machine: ModelMachine[Any], upcoming: Callable[[], Iterator[Visit]], is_counted: bool
     ) -> None:
-        self._machine, self._search, self._is_counted = machine, search, is_counted
+        self._machine = machine
+        self._upcoming = upcoming
+        self._is_counted = is_counted
+        self._caches: dict[Assumptions, StepCache] = {}
         jobs = jobs_given(machine._wavetank.options.timeline_jobs)
         self._jobs, self._address = jobs or default_jobs(), None if jobs == 1 else dask_address()
         is_wanted = self._jobs > 1 or self._address is not None
-        self._may_start = is_wanted and search.is_shareable and not has_cpu_limit()
+        self._may_start = is_wanted and not has_cpu_limit()
         self._workers: Workers | None = None
         self._lookahead: Lookahead | None = None
         self._shared: SharedState | None = None
         self._obstacle = ""
-        self._own_seconds, self._own_visits, self._paused_at = 0.0, -1, monotonic()
+        self._own_seconds = 0.0
+        self._own_visits = 0
+        self._paused_at = monotonic()
 
-    def advance(self) -> None:
-        """Return when the search has ended, or the caller must play its next timeline."""
+    def passed_elsewhere(self, visit: Visit, known: StepCache) -> VisitResult | None:
+        """Return a visit's result, or None if the caller must play it. Forks inherit ``known``."""
+        self._caches[visit.timeline.assumptions] = known
         self._own_seconds += monotonic() - self._paused_at
-        self._own_visits += 1
-        self._show()
+        report = self._report_of(visit)
+        describe_processes(self._describe())
+        self._paused_at = monotonic()
+        if report is None:
+            self._own_visits += 1
+            return None
+        totals_of_run(self._machine._wavetank).add_worker(report.totals)
+        self._machine._wavetank_test.availability.add(report.availability)
+        return report.result
+
+    def _report_of(self, visit: Visit) -> PassReport | None:
         if self._may_start and self._is_long():
             self._may_start = False
             self._start()
         if self._shared is not None and self._shared.has_changed():
             self._stop()
-        while self._lookahead is not None:
-            if (report := self._lookahead.next_report(self._show)) is None:
-                if self._lookahead.has_stopped:
-                    self._stop()
-                break
-            self._search.accept(report.result)
-            totals_of_run(self._machine._wavetank).add_worker(report.totals)
-            self._machine._wavetank_test.availability.add(report.availability)
-        self._paused_at = monotonic()
+        if self._lookahead is None:
+            return None
+        report = self._lookahead.report_of(visit)
+        if report is None and self._lookahead.has_stopped:
+            self._stop()
+        return report
 
     def close(self) -> None:
         """Stop the workers."""
+        describe_processes("")
         workers, self._workers, self._lookahead, self._shared = self._workers, None, None, None
         if workers is not None:
             workers.close()
@@ -87,7 +102,7 @@ class SharedSearch:
         if not self._own_visits or self._own_seconds < SECONDS_BEFORE_WORKERS:
             return False
         visits = SECONDS_BEFORE_WORKERS / self._seconds_per_visit()
-        return any(count > visits for count, _ in enumerate(self._search.upcoming()))
+        return any(count > visits for count, _ in enumerate(self._upcoming()))
 
     def _start(self) -> None:
         if self._machine._wavetank.plane.config.real_components:
@@ -98,7 +113,7 @@ class SharedSearch:
         if not self._obstacle:
             self._workers = self._start_dask() or self._start_forks(shared)
         if self._workers is not None:
-            self._lookahead, self._shared = Lookahead(self._search, self._workers), shared
+            self._lookahead, self._shared = Lookahead(self._upcoming, self._workers), shared
 
     def _start_dask(self) -> Workers | None:
         if self._address is None:
@@ -119,14 +134,10 @@ class SharedSearch:
         self._obstacle = why_not_fork()
         if self._obstacle or self._jobs == 1:
             return None
-        start = partial(start_worker, self._machine, self._search.known, shared, self._is_counted)
+        start = partial(start_worker, self._machine, self._caches, shared, self._is_counted)
         return ForkedWorkers(self._jobs, start)
 
-    def _show(self) -> None:
-        show_progress(self._describe)
-
     def _describe(self) -> str:
-        where = self._obstacle and f"; one process, because {self._obstacle}"
         if self._workers is not None:
-            where = f"; {self._workers.describe()}"
-        return title_of(self._search, self._search.describe_stage()) + where
+            return self._workers.describe()
+        return self._obstacle and f"one process, because {self._obstacle}"

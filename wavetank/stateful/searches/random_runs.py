@@ -6,30 +6,44 @@ run that give them their meaning. Hypothesis itself only gets a database in memo
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Hashable, Iterable, Iterator
 from contextlib import suppress
+from functools import partial
 from itertools import product
+from math import inf
 from typing import Any
 
 import hypothesis
 from hypothesis import Phase, settings
+from hypothesis._settings import local_settings
 from hypothesis.database import InMemoryExampleDatabase
 from hypothesis.errors import DidNotReproduce, Unsatisfiable
 from hypothesis.stateful import run_state_machine_as_test
 
 from wavetank.core.interrupts.deadlines import ExternalTimeout
-from wavetank.core.output.brief import detail
 from wavetank.engine.cpu_limit import OutOfTime
+from wavetank.engine.turns import HEAD_START, Offer, Played, Search
 from wavetank.search.reduction.reads import OutsideSlice
 from wavetank.stateful.calls.failure_kinds import is_test_failure
 from wavetank.stateful.context.case_failures import SearchFailure
 from wavetank.stateful.context.current_test import running
 from wavetank.stateful.context.machine_test import MachineTest
+from wavetank.stateful.context.random_run_plan import SHARE_AFTER_CLIMB
 from wavetank.stateful.execution.rule_sequences import RUNS_PER_SEQUENCE, has_sequences
+from wavetank.stateful.hypothesis_api.contexts import outside_hypothesis_test
 from wavetank.stateful.hypothesis_api.overhead import without_statistics
+from wavetank.stateful.options.assumptions import runs_like_timelines
+from wavetank.stateful.searches.timeline_client import has_timelines, varies_assumptions
 
 MIN_RUNS = 5
-"""Fewest random runs in a large cluster."""
+"""Fewest random runs, as in a large cluster or in the first batch."""
+
+SHARE = 1
+RUN_WORK = 500
+"""The engine's share for the random runs, and what it is charged for each."""
+
+FIRST_BATCH_AFTER = 300
+"""The head start of the other searches in a test without timelines."""
 
 SHORT_BATCHES = (1, 3, 12)
 """The first batches of runs with a fixed seed. They have the test's own step count."""
@@ -38,6 +52,7 @@ LONG_BATCHES = (15, 100)
 """The later batches. Their runs have at least the default step count."""
 
 _BYTES_AS_TEXT = "latin-1"
+_TITLE = "random runs"
 
 
 class _ChoiceDatabase(InMemoryExampleDatabase):
@@ -56,14 +71,76 @@ class _ChoiceDatabase(InMemoryExampleDatabase):
         return sorted(each.decode(_BYTES_AS_TEXT) for each in super().fetch(key))
 
 
-def failure_in_random_runs(test: MachineTest, wanted: settings) -> SearchFailure | None:
-    """Run Hypothesis with the test's own settings and seed, and then with a fixed seed."""
-    if test.has_blob:
-        return _failure_in_blob(test, wanted)
-    if not test.may_generate(wanted) or not test.has_fixed_runs:
-        return _run_as_planned(test, wanted)
-    fixed = test.run_phase(wanted, test.for_fixed_runs)
-    return _run_as_planned(test, wanted) or failure_in_fixed_runs(fixed, wanted)
+def random_run_searches(test: MachineTest, wanted: settings) -> list[Search[SearchFailure]]:
+    """Run Hypothesis with the test's own settings, and at the very end with a fixed seed."""
+    if test.has_blob:  # it tries other set-ups
+        blob = Offer(lambda: Played(_failure_in_blob(test, wanted)), is_core=True)
+        return [Search(_TITLE, iter([blob]), begins_after=inf)]
+    drawing = test.for_random_runs()
+    ending = Offer(partial(_end_random_runs, test, wanted), is_core=True)
+    begin = HEAD_START if has_timelines(test) else FIRST_BATCH_AFTER
+    return [
+        Search(_TITLE, _batches(test, drawing, wanted), SHARE, begin),
+        Search(_TITLE, iter([ending]), begins_after=inf),
+    ]
+
+
+def _batches(
+    test: MachineTest, drawing: MachineTest, wanted: settings
+) -> Iterator[Offer[SearchFailure] | None]:
+    """Offer the fewest runs that any plan has. The timelines decide how many more follow."""
+    plan = test.random_runs
+    first = wanted.max_examples
+    if first > 2 * MIN_RUNS:
+        first = max(round(SHARE_AFTER_CLIMB * min(first, test.options.default_examples)), MIN_RUNS)
+    if not _has_draws(test):
+        first = 1
+
+    def batch(runs: int, *, has_own_seed: bool) -> Offer[SearchFailure]:
+        seed = None if has_own_seed else _other_seed(test, wanted)
+
+        def play() -> Played[SearchFailure]:
+            with running(drawing):
+                failure = _run_on_slice(drawing, settings(wanted, max_examples=runs), seed)
+            # Their true work would let the seed decide what the other searches play.
+            return Played(failure, runs * RUN_WORK, runs=runs)
+
+        return Offer(play, is_core=True)
+
+    while test.totals.reducible_pods and not plan.is_released:  # they stay on the slice that passes
+        yield None
+    is_brief = has_timelines(test) and runs_like_timelines(
+        test.definitions, test.options, test.setup()
+    )
+    is_main = is_brief or first in (1, wanted.max_examples)
+    yield batch(first, has_own_seed=is_main)
+    while not plan.is_released:
+        yield None
+    if _has_draws(test) and (left := _planned_runs(test, wanted) - first) > 0:
+        yield batch(left, has_own_seed=not is_main)
+
+
+def _has_draws(test: MachineTest) -> bool:
+    """Return False if all random runs would be equal: each calls the one procedure, and ends."""
+    own = test.definitions
+    if not own.has_procedure or test.options.built_in_rules or test.setup().generates is not None:
+        return True
+    has_order = len(own.rules.keys() - own.initializers) > 1 or len(own.initializers) > 1
+    has_arguments = any(each.arguments for each in own.rules.values())
+    return has_order or has_arguments or varies_assumptions(test)
+
+
+def _other_seed(test: MachineTest, wanted: settings) -> Hashable:
+    """Return the seed of a second batch, which would otherwise repeat the runs of the first."""
+    return None if test.seed is None and not wanted.derandomize else f"after {test.seed}"
+
+
+def _end_random_runs(test: MachineTest, wanted: settings) -> Played[SearchFailure]:
+    """What has taken effect is decided without the runs that depend on the test's seed."""
+    fixed = test.for_fixed_runs() if test.may_generate(wanted) and test.has_fixed_runs else None
+    test.count_random_runs()
+    test.totals.add_slice_lines(test.random_runs.describe())
+    return Played(failure_in_fixed_runs(fixed, wanted) if fixed else None, runs=0)
 
 
 def failure_in_fixed_runs(fixed: MachineTest, wanted: settings) -> SearchFailure | None:
@@ -72,7 +149,8 @@ def failure_in_fixed_runs(fixed: MachineTest, wanted: settings) -> SearchFailure
         for batch in _fixed_batches(wanted, fixed.options.default_rules):
             if not fixed.totals.needs_more_runs:
                 break
-            if failure := _run_as_planned(fixed, batch, seed=batch.max_examples):
+            planned = settings(batch, max_examples=_planned_runs(fixed, batch))
+            if failure := _run_on_slice(fixed, planned, seed=batch.max_examples):
                 return failure
     return None
 
@@ -85,25 +163,27 @@ def _fixed_batches(wanted: settings, default_steps: int) -> Iterator[settings]:
         yield longer
 
 
-def _run_as_planned(
-    test: MachineTest, wanted: settings, seed: int | None = None
-) -> SearchFailure | None:
-    """Run on the slice that has passed, if any.
-
-    There are fewer runs in a large cluster, and by default once timelines have covered the claims.
-    """
+def _planned_runs(test: MachineTest, wanted: settings) -> int:
+    """There are fewer in a large cluster, and by default once timelines have covered the claims."""
     plan = test.random_runs
     is_default = wanted.max_examples == test.options.default_examples
     share = plan.share_of_default(wanted.max_examples) if is_default else 1
+    if not plan.slice:
+        share = min(share, plan.whole_cluster_share)
+    return min(max(round(share * wanted.max_examples), MIN_RUNS), wanted.max_examples)
+
+
+def _run_on_slice(test: MachineTest, wanted: settings, seed: Hashable) -> SearchFailure | None:
+    """Run on the slice that has passed, if there is one."""
+    plan = test.random_runs
     if plan.slice:
         try:
-            failure = _run_share(test, wanted, share, seed)
+            return _run_with_sequences(test, wanted, seed)
         except OutsideSlice:
-            plan.leave_slice(test.totals)
-        else:
-            test.totals.add_slice_lines([detail("the random runs were on that slice too")])
-            return failure
-    return _run_share(test, wanted, min(share, plan.whole_cluster_share), seed)
+            plan.leave_slice()
+            runs = max(round(plan.whole_cluster_share * wanted.max_examples), MIN_RUNS)
+            wanted = settings(wanted, max_examples=min(runs, wanted.max_examples))
+    return _run_with_sequences(test, wanted, seed)
 
 
 def repeat_random_run(test: MachineTest, case: Any) -> SearchFailure | None:
@@ -126,11 +206,11 @@ def _failure_in_blob(test: MachineTest, wanted: settings) -> SearchFailure | Non
     return failure
 
 
-def _run_share(
-    test: MachineTest, wanted: settings, share: float, seed: int | None
+def _run_with_sequences(
+    test: MachineTest, wanted: settings, seed: Hashable
 ) -> SearchFailure | None:
-    """Make that share of the runs. Begin with the sequences of the user's rules."""
-    runs = min(max(round(share * wanted.max_examples), MIN_RUNS), wanted.max_examples)
+    """Begin with the sequences of the user's rules."""
+    runs = wanted.max_examples
     sequences = runs // RUNS_PER_SEQUENCE if has_sequences(test.machine) else 0
     if sequences:
         with test.random_runs.making(test.random_runs.slice, sequences=True):
@@ -142,7 +222,7 @@ def _run_share(
 
 
 def _run_hypothesis(
-    test: MachineTest, wanted: settings, stored: Iterable[str] = (), seed: int | None = None
+    test: MachineTest, wanted: settings, stored: Iterable[str] = (), seed: Hashable = None
 ) -> SearchFailure | None:
     database = _ChoiceDatabase(stored)
     if wanted.database is not None:
@@ -151,7 +231,8 @@ def _run_hypothesis(
     if seed is not None:  # the class keeps the user's seed
         factory = hypothesis.seed(seed)(lambda: test.factory())
     try:
-        run_state_machine_as_test(factory, settings=wanted)
+        with outside_hypothesis_test(), local_settings(wanted):
+            run_state_machine_as_test(factory, settings=wanted)
     except BaseException as error:
         if not isinstance(error, Exception | BaseExceptionGroup) and not is_test_failure(error):
             raise

@@ -17,7 +17,6 @@ from attrs import frozen
 
 from wavetank.core.errors import BadInput, errors_at
 from wavetank.core.modules.imported_files import file_of_module
-from wavetank.core.runs.step_cache import StepCache
 from wavetank.invariants.invariant import is_user_declared
 from wavetank.model.digest import make_caching_digest
 from wavetank.stateful.context.current_test import running
@@ -115,7 +114,7 @@ class RemoteTest:
                 f"--tank-dask: {self.name} has another source, cluster or invariants on a worker; "
                 "copy your files there, and do not change the machine in a fixture"
             )
-        play = start_worker(machine, StepCache(), shared_state_of(machine), self.is_counted)
+        play = start_worker(machine, {}, shared_state_of(machine), self.is_counted)
         for visit in pickle.loads(visits):
             if (report := play(visit)) is None:
                 break

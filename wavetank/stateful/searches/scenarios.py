@@ -10,6 +10,7 @@ from attrs import evolve
 from hypothesis import settings
 
 from wavetank.engine.progress import show_progress
+from wavetank.engine.turns import Played, Search
 from wavetank.invariants.invariant import Kind
 from wavetank.stateful.calls.failure_kinds import InvalidScript
 from wavetank.stateful.context.case_failures import CaseFailure, SearchFailure
@@ -18,6 +19,7 @@ from wavetank.stateful.context.machine_test import MachineTest
 from wavetank.stateful.execution.script_replay import new_machine_from, run_script_on_new_machine
 from wavetank.stateful.execution.scripts import MachineScript
 from wavetank.stateful.options.machine_setup import without_builtin_invariants
+from wavetank.stateful.searches.stated_length import Runs, whole_search
 
 if TYPE_CHECKING:
     from wavetank.search.scenarios.search import ScenarioOutcome
@@ -26,11 +28,16 @@ if TYPE_CHECKING:
 STEPS_PER_RULE = 20
 """The steps of scenarios, for each rule that the test's settings allow in all its runs."""
 
+FIRST_STEPS = 2_000
+"""The steps of scenarios after which the other searches begin."""
 
-def failure_in_scenarios(test: MachineTest, wanted: settings) -> SearchFailure | None:
+
+def scenario_searches(test: MachineTest, wanted: settings) -> list[Search[SearchFailure]]:
     """Play shipped scenarios and then new ones. The seed varies, as that of random runs does."""
-    if not _has_scenarios(test):
-        return None
+    return [whole_search("scenarios", _runs(test, wanted))] if _has_scenarios(test) else []
+
+
+def _runs(test: MachineTest, wanted: settings) -> Runs:
     from wavetank.stateful.options.screening import ScenarioScreening  # slow to import
 
     steps = test.options.hunt_steps
@@ -43,10 +50,12 @@ def failure_in_scenarios(test: MachineTest, wanted: settings) -> SearchFailure |
         Random(seed),
         has_own_checks=bool(test.definitions.invariants),
     )
-    while scenario := screening.find_failure(steps, partial(_fails, test)):
-        if failure := repeat_scenario(test, scenario.to_json()):
-            return failure
-    return None
+    # The new scenarios are guided by a record of coverage, which no other search may add to.
+    for limit in (min(FIRST_STEPS, steps), steps):
+        failure = None
+        while not failure and (scenario := screening.find_failure(limit, partial(_fails, test))):
+            failure = repeat_scenario(test, scenario.to_json())
+        yield Played(failure, limit)
 
 
 def repeat_scenario(test: MachineTest, case: Any) -> SearchFailure | None:

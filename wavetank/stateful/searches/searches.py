@@ -1,96 +1,113 @@
-"""The searches of a machine's test, in their order.
+"""The searches of a machine's test, to which one engine gives turns (``engine/turns.py``).
 
-To add one, write ``find`` and ``repeat`` in a module of this folder, and list them in ``SEARCHES``.
+To add one, write ``begin`` and ``repeat`` in a module here, and list them in ``SEARCHES``.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from functools import partial
-from typing import Any
+from typing import Any, Never
 
 from attrs import frozen
 from hypothesis import Phase, settings
-from hypothesis._settings import local_settings
 from hypothesis.errors import UnsatisfiedAssumption
 
 from wavetank.core.errors import BadInput
+from wavetank.engine.turns import Offer, Played, Search
 from wavetank.search.reduction.reads import OutsideSlice
 from wavetank.stateful.calls.failure_kinds import is_test_failure
 from wavetank.stateful.context.case_failures import SearchFailure
 from wavetank.stateful.context.machine_test import MachineTest
 from wavetank.stateful.options.definitions import MachineKind
+from wavetank.stateful.searches.budget import new_engine
 from wavetank.stateful.searches.controllers import (
     add_controllers_to_summary,
-    failure_in_controllers,
+    controller_searches,
     repeat_controller_run,
 )
-from wavetank.stateful.searches.random_runs import failure_in_random_runs, repeat_random_run
-from wavetank.stateful.searches.scenarios import failure_in_scenarios, repeat_scenario
-from wavetank.stateful.searches.schedules import failure_in_schedules, repeat_schedule
-from wavetank.stateful.searches.shipped_traces import (
-    failure_in_shipped_traces,
-    repeat_shipped_trace,
-)
+from wavetank.stateful.searches.random_runs import random_run_searches, repeat_random_run
+from wavetank.stateful.searches.scenarios import repeat_scenario, scenario_searches
+from wavetank.stateful.searches.shipped_traces import repeat_shipped_trace, shipped_trace_searches
 from wavetank.stateful.searches.stored_failures import FailureRecord, FailureStore
+from wavetank.stateful.searches.timeline_client import NewUse
 from wavetank.stateful.searches.timelines import failure_in_timelines, repeat_timeline
 from wavetank.stateful.searches.walks import (
-    failure_in_built_in_walk,
-    failure_in_walk,
+    built_in_walk_searches,
     repeat_built_in_walk,
     repeat_walk,
+    walk_searches,
 )
 
 
 @frozen
-class Search:
-    """One way to look for a failure. Both functions return None if there is none.
+class SearchKind:
+    """One way to look for a failure.
 
-    - ``find``: searches, if the search applies to the test.
-    - ``repeat``: plays only the ``case`` of a failure that ``find`` has returned earlier.
+    - ``begin``: returns its searches, or none if it does not apply to the test.
+    - ``repeat``: plays only the ``case`` of an earlier failure, and returns any failure.
     """
 
     name: str
-    find: Callable[[MachineTest, settings], SearchFailure | None]
+    begin: Callable[[MachineTest, settings], Sequence[Search[SearchFailure]]]
     repeat: Callable[[MachineTest, Any], SearchFailure | None]
 
 
-RANDOM_RUNS = Search("random runs", failure_in_random_runs, repeat_random_run)
+TIMELINES = SearchKind("timelines", lambda test, wanted: (), repeat_timeline)
+"""Their searches depend on the slice, so ``failure_in_timelines`` gives them to the engine."""
+
+RANDOM_RUNS = SearchKind("random runs", random_run_searches, repeat_random_run)
 
 SEARCHES = (
-    Search("controllers", failure_in_controllers, repeat_controller_run),
-    Search("timelines", failure_in_timelines, repeat_timeline),
-    Search("schedules", failure_in_schedules, repeat_schedule),
-    Search("scenarios", failure_in_scenarios, repeat_scenario),
-    Search("walk for the built-in invariants", failure_in_built_in_walk, repeat_built_in_walk),
-    Search("shipped traces", failure_in_shipped_traces, repeat_shipped_trace),
+    SearchKind("controllers", controller_searches, repeat_controller_run),
+    TIMELINES,
+    SearchKind("scenarios", scenario_searches, repeat_scenario),
+    SearchKind("walk for the built-in invariants", built_in_walk_searches, repeat_built_in_walk),
+    SearchKind("shipped traces", shipped_trace_searches, repeat_shipped_trace),
     RANDOM_RUNS,
-    Search("walk for all invariants", failure_in_walk, repeat_walk),
+    SearchKind("walk for all invariants", walk_searches, repeat_walk),
 )
+
+
+class _Failed(BaseException):
+    """Ends all searches with the ``failure`` that one of a ``kind`` has found."""
+
+    def __init__(self, kind: SearchKind, failure: SearchFailure) -> None:
+        self.kind = kind
+        self.failure = failure
 
 
 def find_failure(test: MachineTest, wanted: settings) -> SearchFailure | None:
     """Return the stored failure if it still fails, or else the first that a search finds."""
-    searches = [each for each in SEARCHES if each is not RANDOM_RUNS or test.has_runner]
-    test.run_phase(wanted, _construct_first_instance, test)
+    return test.run_phase(wanted, _find_failure, test, wanted)
+
+
+def _find_failure(test: MachineTest, wanted: settings) -> SearchFailure | None:
+    kinds = [each for each in SEARCHES if each is not RANDOM_RUNS or test.has_runner]
+    _construct_first_instance(test)
 
     store = FailureStore(test, wanted)
     record = store.load()
     has_passed_record = False
-    for search in searches:
-        if record is not None and record.search == search.name:
-            outcome = _repeat(test, wanted, search, record)
+    for kind in kinds:
+        if record is not None and record.search == kind.name:
+            outcome = _repeat(test, wanted, kind, record)
             if outcome is not None and outcome.is_counterexample:
                 return outcome
             has_passed_record = outcome is None
             store.clear()
 
-    if Phase.generate in wanted.phases:
-        return _new_failure(test, wanted, searches, store)
-    if not has_passed_record and RANDOM_RUNS in searches:
-        return RANDOM_RUNS.find(test, wanted)  # Hypothesis repeats a blob, or else skips the test
-    return None
+    if Phase.generate not in wanted.phases:
+        if has_passed_record or RANDOM_RUNS not in kinds:
+            return None
+        kinds = [RANDOM_RUNS]  # Hypothesis repeats a blob, or else skips the test
+    if (failed := _search(test, wanted, kinds)) is None:
+        add_controllers_to_summary(test)
+        return None
+    if failed.failure.is_counterexample:
+        store.save(FailureRecord(failed.kind.name, test.uses.allowed, failed.failure.case))
+    return failed.failure
 
 
 def _construct_first_instance(test: MachineTest) -> None:
@@ -107,7 +124,7 @@ def _construct_first_instance(test: MachineTest) -> None:
 
 
 def _repeat(
-    test: MachineTest, wanted: settings, search: Search, record: FailureRecord
+    test: MachineTest, wanted: settings, kind: SearchKind, record: FailureRecord
 ) -> SearchFailure | None:
     """Return the failure of a record, or the error that keeps it from being played.
 
@@ -115,12 +132,13 @@ def _repeat(
     """
     allowed = test.uses.allowed
     test.cluster.allow(allowed | record.uses)
-    if record.case is None:
-        work = partial(search.find, test, settings(wanted, phases=[Phase.generate]))
-    else:
-        work = partial(search.repeat, test, record.case)
+    failure = None
     try:
-        failure = _run(test, wanted, search, work)
+        with suppress(UnsatisfiedAssumption):
+            if record.case is not None:
+                failure = kind.repeat(test, record.case)
+            elif failed := _search(test, settings(wanted, phases=[Phase.generate]), [kind]):
+                failure = failed.failure
     except (BadInput, OutsideSlice) as error:  # the manifests or the code have changed since
         failure = SearchFailure(BadInput(str(error)))
     if test.uses.has_wrong_start:
@@ -131,37 +149,60 @@ def _repeat(
     return failure
 
 
-def _new_failure(
-    test: MachineTest, wanted: settings, searches: Sequence[Search], store: FailureStore
-) -> SearchFailure | None:
-    """Run the searches until one fails. Start again if a run has used more of the cluster."""
-    for search in searches:
-        try:
-            failure = _run(test, wanted, search, partial(search.find, test, wanted))
-        except BadInput:
-            if test.uses.has_wrong_start:  # as when a helper has read an address
-                break
-            raise
-        if failure is None:
-            continue
-        if test.uses.has_wrong_start:
-            break
-        if failure.is_counterexample:
-            store.save(FailureRecord(search.name, test.uses.allowed, failure.case))
-        return failure
-    if test.cluster.widen():
+def _search(test: MachineTest, wanted: settings, kinds: Sequence[SearchKind]) -> _Failed | None:
+    """Search until a run fails. Start again if one has used more of the cluster."""
+    test.cluster.widen()
+    while True:
         test.reset_totals()
-        return _new_failure(test, wanted, searches, store)
-    add_controllers_to_summary(test)
-    return None
+        try:
+            _play(test, wanted, kinds)
+            if not test.uses.new:
+                return None
+        except _Failed as failed:
+            if not test.uses.has_wrong_start:
+                return failed
+        except BadInput:
+            if not test.uses.has_wrong_start:  # as when a helper has read an address
+                raise
+        except NewUse:
+            pass
+        test.cluster.widen()
 
 
-def _run(
-    test: MachineTest, wanted: settings, search: Search, work: Callable[[], SearchFailure | None]
-) -> SearchFailure | None:
-    if search is RANDOM_RUNS:  # they are Hypothesis's own test cases
-        with local_settings(wanted):
-            return work()
-    with suppress(UnsatisfiedAssumption):  # from __init__, so only a random run can begin
-        return test.run_phase(wanted, work)
-    return None
+def _play(test: MachineTest, wanted: settings, kinds: Sequence[SearchKind]) -> None:
+    """Let the searches take turns. Raises ``_Failed``."""
+    searches: list[Search[Never]] = []
+    for kind in kinds:
+        with suppress(UnsatisfiedAssumption):  # from __init__, so only a random run can begin
+            for each in kind.begin(test, wanted):
+                searches.append(
+                    Search(each.title, _raising(test, kind, each), each.share, each.begins_after)
+                )
+    engine = new_engine(test, wanted, searches)
+    with suppress(UnsatisfiedAssumption):
+        if TIMELINES in kinds and (failure := failure_in_timelines(test, wanted, engine)):
+            raise _Failed(TIMELINES, failure)
+    test.random_runs.release()
+    engine.play(searches)
+
+
+def _raising(
+    test: MachineTest, kind: SearchKind, search: Search[SearchFailure]
+) -> Iterator[Offer[Never] | None]:
+    """Yield a search's offers so that they can be played between the timelines of any slice."""
+
+    def play(offer: Offer[SearchFailure]) -> Played[Never]:
+        played = Played[SearchFailure]()
+        with test.cluster.setups.reduced(None), suppress(UnsatisfiedAssumption):
+            played = offer.play()
+        if played.failure is not None:
+            raise _Failed(kind, played.failure)
+        if test.uses.new:
+            raise NewUse
+        return Played(None, played.work, played.shown, played.runs)
+
+    while True:
+        offer = None
+        with test.cluster.setups.reduced(None), suppress(UnsatisfiedAssumption):
+            offer = next(search.offers, None)
+        yield None if offer is None else Offer(partial(play, offer), offer.is_core, offer.plan)

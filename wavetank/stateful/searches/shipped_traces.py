@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 from hypothesis import settings
 
 from wavetank.core.output.brief import detail
+from wavetank.engine.turns import Played, Search
 from wavetank.model.interface import Action
 from wavetank.search.shipped_runs import TRACE_MODELS, shipped_runs
 from wavetank.stateful.calls.failure_kinds import InvalidScript
@@ -22,9 +23,13 @@ from wavetank.stateful.execution.scripts import MachineFailure, MachineScript
 from wavetank.stateful.options.definitions import MachineKind
 from wavetank.stateful.options.other_configs import describe_features_off
 from wavetank.stateful.passes.statistics import count_timeline
+from wavetank.stateful.searches.stated_length import Runs, whole_search
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine
+
+SHARE = 4
+"""The engine's share for these few runs, each of which has shown a bug."""
 
 _STEPPING_RULES = ("take_steps", "inject_fault")
 """A machine that replaces one of these built-in rules may not allow the steps of a trace."""
@@ -44,18 +49,21 @@ def replaced_stepping_rule(test: MachineTest) -> str:
     return ""
 
 
-def failure_in_shipped_traces(test: MachineTest, _wanted: settings) -> SearchFailure | None:
-    """Return the first failure of a shipped trace. Its case is the number of the trace."""
+def shipped_trace_searches(test: MachineTest, _wanted: settings) -> list[Search[SearchFailure]]:
+    """Play each shipped trace. The case of a failure is the number of its trace."""
     if not is_consensus_test(test):
-        return None
-    machine = test.new_template()
+        return []
+    return [whole_search("shipped traces", _runs(test, test.new_template()), SHARE)]
+
+
+def _runs(test: MachineTest, machine: ModelMachine[Any]) -> Runs:
     totals = test.totals
     totals.add_notes(describe_features_off(machine))
     if name := replaced_stepping_rule(test):
         has_built_ins = test.options.built_in_rules
         why = f"the machine replaces {name}" if has_built_ins else "built_in_rules is False"
         totals.add_notes([f"shipped traces: none played, and no walk, because {why}"])
-        return None
+        return
     own = test.definitions
     if any(own.rules[each].arguments for each in own.initializers):
         totals.add_notes(["only the random runs vary the arguments of @initialize"])
@@ -66,15 +74,14 @@ def failure_in_shipped_traces(test: MachineTest, _wanted: settings) -> SearchFai
         except InvalidScript as error:
             outcomes[f"not played, because {error}"] += 1
             continue
-        if failure is not None:
-            return SearchFailure.of_run(CaseFailure(machine, failure), number)
+        found = SearchFailure.of_run(CaseFailure(machine, failure), number) if failure else None
+        yield Played(found, len(steps))
         if is_whole and not skipped:
             outcomes["played whole"] += 1
         else:
             outcomes["without the steps that are impossible here"] += 1
     counts = (f"{count} {outcome}" for outcome, count in sorted(outcomes.items()))
     totals.add_notes([detail(f"shipped traces: {'; '.join(counts)}")])
-    return None
 
 
 def repeat_shipped_trace(test: MachineTest, case: Any) -> SearchFailure | None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from typing import TYPE_CHECKING, Any
 
@@ -12,16 +12,15 @@ from hypothesis.errors import InvalidDefinition
 from wavetank.core.errors import BadInput
 from wavetank.core.runs.step_cache import StepCache
 from wavetank.core.settings.model_checks import check_model_given
-from wavetank.engine.client import ETCD_SCALE, Play, SearchBudget
+from wavetank.engine.client import ETCD_SCALE, PassedElsewhere, Play, SearchBudget
 from wavetank.engine.slices import Scope
+from wavetank.engine.turns import Engine
 from wavetank.invariants.deadlines.repairs import control_plane_of
-from wavetank.invariants.own.tracking import registered_controllers
 from wavetank.search.assumptions.assumptions import DURATIONS, PLACEMENT, Assumptions
 from wavetank.search.climb.nearness import Measure
 from wavetank.search.reduction.controller_slice import fits_controller_slice
 from wavetank.search.reduction.etcd_slice import fits_etcd_slice
 from wavetank.search.timelines.disturbances import disturbance_rules
-from wavetank.search.timelines.search import TimelineSearch
 from wavetank.stateful.context.machine_test import MachineTest
 from wavetank.stateful.execution.scripts import MachineFailure
 from wavetank.stateful.options.assumptions import (
@@ -34,6 +33,7 @@ from wavetank.stateful.options.machine_options import MachineOptions
 from wavetank.stateful.options.machine_setup import MachineSetup
 from wavetank.stateful.options.relevance import Relevance
 from wavetank.stateful.passes.statistics import totals_of_run
+from wavetank.stateful.searches.budget import new_engine, steps_of
 from wavetank.stateful.searches.parallel_timelines import SharedSearch
 from wavetank.stateful.searches.timeline_instances import play_on_new_instance
 from wavetank.stateful.user_code.user_source import is_library_class
@@ -41,30 +41,6 @@ from wavetank.stateful.uses import Uses
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine
-
-
-STEPS_PER_RULE = 70
-"""The search's step limit, for each rule that the test's settings allow in all its runs."""
-
-SHARE_WITHOUT_USER_CODE = 0.125
-"""The share of that limit for a machine that checks only the built-in invariants of the model."""
-
-INSIDE_RULE_SHARE = 2.0
-"""The steps for faults inside rules, as a multiple of that limit."""
-
-INSIDE_PROCEDURE_SHARE = 6.0
-"""That multiple for a machine with a procedure, whose places are what it tests."""
-
-LASTING_FAULT_REPAIR_SHARE = 0.1
-"""The steps for early repairs, as a share of those for faults inside rules.
-
-A machine with ``fault_seconds`` gets the whole number, since it claims to bear any shorter fault.
-"""
-
-MIN_PROCEDURE_UNIT = 21_000
-"""The least limit that it multiplies: that of a default ``FullMachine``. Few random runs do not
-make a procedure shorter.
-"""
 
 
 def has_timelines(test: MachineTest) -> bool:
@@ -130,24 +106,15 @@ def _budget_of(machine: ModelMachine[Any], wanted: settings) -> SearchBudget:
     test = machine._wavetank_test
     setup = machine._wavetank.setup
     own = test.definitions
-    has_changed_model = options.defect is not None or registered_controllers()
-    share = 1.0 if has_changed_model or setup.claims or own.rules else SHARE_WITHOUT_USER_CODE
-    steps = int(share * STEPS_PER_RULE * wanted.max_examples * wanted.stateful_step_count)
     scale = 1 if machine._wavetank.plane.etcd is None else ETCD_SCALE
-    inside_steps = INSIDE_RULE_SHARE * steps if own.rules else 0.0
-    if own.has_procedure:
-        inside_steps = INSIDE_PROCEDURE_SHARE * scale * max(steps, MIN_PROCEDURE_UNIT)
-    repair_share = 1 if setup.fault_seconds else LASTING_FAULT_REPAIR_SHARE
     return SearchBudget(
-        steps,
+        steps_of(test, wanted),
         options.max_disturbances,
         varies=has_claims_to_vary(own, test.options, setup),
         reduces=bool(options.reduce) and not searches_model_too(setup),
         wants_margins=bool(options.margins),
         measures=_measures_of(own, setup, test.uses),
         scale=scale,
-        inside_steps=inside_steps,
-        repair_steps=repair_share * inside_steps,
         reads_only_etcd=_reads_only_etcd(own, options, setup, test.uses),
         tests_only_controllers=_tests_only_controllers(own, options, setup),
         has_procedure=own.has_procedure,
@@ -155,28 +122,28 @@ def _budget_of(machine: ModelMachine[Any], wanted: settings) -> SearchBudget:
 
 
 class NewUse(Exception):
-    """A timeline has passed, but has used what the search does not allow for."""
+    """A run has passed, but has used what the search does not allow for."""
 
 
 class MachineClient:
-    """The :class:`~wavetank.engine.client.Client` for instances like ``machine``."""
+    """The :class:`~wavetank.engine.client.Client` for instances like ``machine``.
+
+    With the ``engine`` of the test's own search, it raises ``NewUse``. Otherwise it has a new one.
+    """
 
     input_errors: tuple[type[Exception], ...] = (BadInput, InvalidDefinition)
 
     def __init__(
-        self, machine: ModelMachine[Any], wanted: settings, *, stops_at_new_use: bool = False
+        self, machine: ModelMachine[Any], wanted: settings, engine: Engine | None = None
     ) -> None:
         self._machine = machine
-        self._stops_at_new_use = stops_at_new_use
+        self._stops_at_new_use = engine is not None
         self.test = machine._wavetank_test
+        self.engine = engine or new_engine(self.test, wanted)
         self.setups = self.test.cluster.setups
         self.totals = totals_of_run(machine._wavetank)
         self.has_patterns = machine._wavetank.definitions.has_subjects
         self.budget = _budget_of(machine, wanted)
-
-    @property
-    def steps_played(self) -> int:
-        return self.totals.counts.steps
 
     def play(
         self, play: Play, known: StepCache, assumptions: Assumptions, is_counted: bool = False
@@ -191,6 +158,6 @@ class MachineClient:
         return failure
 
     @contextmanager
-    def workers(self, search: TimelineSearch, is_counted: bool) -> Iterator[Callable[[], None]]:
-        with closing(SharedSearch(self._machine, search, is_counted)) as shared:
-            yield shared.advance
+    def workers(self, is_counted: bool) -> Iterator[PassedElsewhere]:
+        with closing(SharedSearch(self._machine, self.engine.upcoming, is_counted)) as shared:
+            yield shared.passed_elsewhere

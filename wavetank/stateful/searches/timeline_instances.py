@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Callable
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
@@ -88,17 +89,22 @@ def shared_state_of(machine: ModelMachine[Any]) -> SharedState:
 
 
 def start_worker(
-    machine: ModelMachine[Any], known: StepCache, shared: SharedState, is_counted: bool
+    machine: ModelMachine[Any],
+    caches: dict[Assumptions, StepCache],
+    shared: SharedState,
+    is_counted: bool,
 ) -> Callable[[Visit], PassReport | None]:
     """Make this process a worker. Return a function that plays a visit, and reports a plain pass.
 
     It returns None if the visit fails, raises anything, or has a side effect or a new use.
     """
     test, has_output = machine._wavetank_test, capture_output()
-    explored = ExploredStates()
+    explored: defaultdict[Assumptions, ExploredStates] = defaultdict(ExploredStates)
 
     def play(visit: Visit) -> PassReport | None:
-        player, assumptions = VisitPlayer(visit, known, None, explored), visit.timeline.assumptions
+        assumptions = visit.timeline.assumptions
+        known = caches.setdefault(assumptions, StepCache())
+        player = VisitPlayer(visit, known, None, explored[assumptions])
         test.restart_in_worker()
         try:
             failure = play_on_new_instance(machine, known, player.play, is_counted, assumptions)

@@ -16,6 +16,7 @@ from wavetank.core.runs.run import Run
 from wavetank.core.runs.step_cache import StepCache
 from wavetank.core.traces.places import Injection
 from wavetank.invariants.deadlines.repairs import control_plane_of
+from wavetank.invariants.own.tracking import registered_controllers
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.interface import Action
 from wavetank.model.semantic_types import ObjectKey
@@ -29,6 +30,8 @@ from wavetank.search.timelines.target import ArgumentIndexes, TimelineTarget, ha
 from wavetank.search.timelines.timeline import RuleChoice
 from wavetank.stateful.calls.failure_kinds import InvalidScript
 from wavetank.stateful.calls.rule_log import RuleLog
+from wavetank.stateful.calls.shown_calls import shown_calls
+from wavetank.stateful.claims.claims import instance_claims
 from wavetank.stateful.claims.request_claims import services_of_claims
 from wavetank.stateful.conditions import holds
 from wavetank.stateful.execution.claim_state import ClaimState
@@ -38,6 +41,7 @@ from wavetank.stateful.execution.recovery import end_run
 from wavetank.stateful.execution.run_arguments import Argument, data_argument
 from wavetank.stateful.execution.scripts import RuleInvocation
 from wavetank.stateful.hypothesis_api.strategy_values import MAX_EXAMPLES, example_records
+from wavetank.stateful.options.assumptions import searches_model_too
 from wavetank.stateful.passes.statistics import totals_of_run
 from wavetank.stateful.user_code.snapshots import copy_containers, is_same_snapshot
 
@@ -85,6 +89,18 @@ def judges_every_end(execution: Execution[Any]) -> bool:
     return has_checks or execution.options.defect is not None
 
 
+def checks_only_procedures(execution: Execution[Any]) -> bool:
+    """Return whether the user's rules are procedures, and nothing else of the user's can fail."""
+    own = execution.definitions
+    setup = execution.setup
+    names = own.rules.keys() - own.initializers
+    if not names or not all(own.rule_options[name].is_procedure for name in names):
+        return False
+    has_claims = own.invariants or setup.claims or any(instance_claims(execution.machine))
+    is_about_model = searches_model_too(setup) or registered_controllers()
+    return not (has_claims or is_about_model or judges_every_end(execution))
+
+
 class MachineTimelineTarget(TimelineTarget):
     """A new instance of a machine, with its own rules and invariants.
 
@@ -103,6 +119,7 @@ class MachineTimelineTarget(TimelineTarget):
         self.rules = disturbance_rules(execution.setup.start)
         self.schedule = execution.time.schedule
         execution.step_cache = known
+        self.checks_only_calls = checks_only_procedures(execution)
 
     @property
     def run(self) -> Run[Any]:
@@ -111,6 +128,14 @@ class MachineTimelineTarget(TimelineTarget):
     @property
     def library_work(self) -> int:
         return sum(span.log.library_work for span in self._execution.spans if span.log is not None)
+
+    def shown_in_calls(self) -> frozenset[Hashable]:
+        logs = (span.log for span in self._execution.spans if span.log is not None)
+        return frozenset().union(*map(shown_calls, logs))
+
+    def is_decided(self) -> bool:
+        names = self._definitions.rules.keys() - self._definitions.initializers
+        return self.checks_only_calls and names <= set(self._execution.calls.rules)
 
     def take(self, action: Action) -> None:
         self._execution.advance(action, as_is=True)
@@ -178,11 +203,15 @@ class MachineTimelineTarget(TimelineTarget):
         if log is None or log.place_list is None:
             return None
         groups = [] if only_repairs else log.place_list.groups(choice.rule)
-        repairs = log.place_list.late_writes() + log.place_list.repairs()
-        is_procedure = self._definitions.rule_options[choice.rule].is_procedure
-        delays = log.place_list.delays()
         return CallPlaces(
-            tuple(log.calls), groups, repairs, is_procedure, bool(log.failed_call), choice, delays
+            tuple(log.calls),
+            groups,
+            log.place_list.repairs(),
+            self._definitions.rule_options[choice.rule].is_procedure,
+            bool(log.failed_call),
+            choice,
+            log.place_list.delays(),
+            log.place_list.late_writes(),
         )
 
     def select(self, actions: list[Action]) -> list[Action]:

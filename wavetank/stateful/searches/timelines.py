@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterator
-from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -17,6 +16,7 @@ from hypothesis import settings
 from wavetank.core.runs.step_cache import StepCache
 from wavetank.engine.client import TimelineOutcome
 from wavetank.engine.search import search
+from wavetank.engine.turns import Engine
 from wavetank.invariants.invariant import Kind
 from wavetank.search.timelines.coverage import TimelineCoverage
 from wavetank.search.timelines.playback import play_timeline
@@ -36,25 +36,21 @@ if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine
 
 
-def failure_in_timelines(test: MachineTest, wanted: settings) -> SearchFailure | None:
-    """Play each disturbance alone and then in pairs, under all assumptions.
+def failure_in_timelines(
+    test: MachineTest, wanted: settings, engine: Engine
+) -> SearchFailure | None:
+    """Play each disturbance alone and in pairs, under all assumptions. Raises ``NewUse``.
 
-    If they pass, plan the random runs that follow.
+    If they pass, plan the remaining random runs.
     """
     if not has_timelines(test):
         return None
-    failure = None
-    while True:
-        if test.cluster.widen():
-            test.reset_totals()
-            # Keep a failure that the wider set-up has too, since its search might not get that far.
-            if failure is not None:
-                failure = repeat_timeline(test, failure.case)
-        if failure is None:
-            with suppress(NewUse):
-                failure = _failure_of(test, _search(test.new_template(), wanted))
-        if not test.uses.new:
-            break
+    failure = _failure_of(test, _search(test.new_template(), wanted, engine))
+    # Keep a failure that the wider set-up has too, since its search might not get that far.
+    while test.cluster.widen():
+        test.reset_totals()
+        if failure is None or (failure := repeat_timeline(test, failure.case)) is None:
+            raise NewUse
     if failure is None:
         checks_alike = runs_like_timelines(test.definitions, test.options, test.setup())
         test.random_runs.follow_timelines(test.totals, checks_alike=checks_alike)
@@ -90,9 +86,10 @@ def _failure_of(
     return SearchFailure.of_run(CaseFailure(test.new_template(), outcome.failure), case)
 
 
-def _search(machine: ModelMachine[Any], wanted: settings) -> TimelineOutcome[MachineFailure]:
-    """Search once. Raises ``NewUse`` if a timeline needs a wider set-up."""
-    client = MachineClient(machine, wanted, stops_at_new_use=True)
+def _search(
+    machine: ModelMachine[Any], wanted: settings, engine: Engine
+) -> TimelineOutcome[MachineFailure]:
+    client = MachineClient(machine, wanted, engine)
     totals = client.totals
     outcome = search(client, totals)
     if totals.timelines is not None:

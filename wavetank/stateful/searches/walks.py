@@ -25,7 +25,7 @@ from wavetank.core.runs.shrink import shrink
 from wavetank.core.runs.step_failures import small_steps_checked
 from wavetank.core.traces.codec import from_json_data, to_json_data
 from wavetank.core.traces.record import build_trace
-from wavetank.engine.progress import show_progress
+from wavetank.engine.turns import Played, Search
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import InvariantViolation, Kind, is_user_declared
 from wavetank.invariants.plurals import format_count
@@ -48,6 +48,7 @@ from wavetank.stateful.options.other_configs import (
     with_faults_of,
 )
 from wavetank.stateful.searches.shipped_traces import is_consensus_test, replaced_stepping_rule
+from wavetank.stateful.searches.stated_length import Runs, whole_search, work_of
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine
@@ -55,26 +56,36 @@ if TYPE_CHECKING:
 USERS_SHARE = 0.25
 """The share of the steps for the user's invariants, if the built-in ones have their own walk."""
 
+BUILT_IN_WALK_SHARE = 8
+"""The engine's share for that walk, whose runs are the cheapest."""
 
-def failure_in_built_in_walk(test: MachineTest, wanted: settings) -> SearchFailure | None:
+_TITLE = "random walk"
+
+
+def built_in_walk_searches(test: MachineTest, wanted: settings) -> list[Search[SearchFailure]]:
     """Check the built-in invariants in all configurations. A violation already has its trace.
 
     The user's code may assume the machine's own configuration. It does not run here, and the trace
     replays without it.
     """
     if not _has_built_in_walk(test):
-        return None
+        return []
     machine = test.new_template()
     checker = _built_in_checker(test)
     share = 1 - USERS_SHARE if has_users_invariants(machine) else 1
     steps = share * hunt_steps_of(test.options, wanted)
     begin = partial(Run, test.setup().start.model, checker=checker)
     walk = _walk(test, checker, begin, varies=True)
-    for run in _limited(test, walk, steps, "the built-in invariants"):
-        if run.findings:
-            case = {"config": to_json_data(run.config), "run": encode_run(run, 0)}
-            return SearchFailure(shrunk_violation(test, run), case)
-    return None
+
+    def runs() -> Runs:
+        for run in _limited(test, walk, steps, "the built-in invariants"):
+            failure = None
+            if run.findings:
+                case = {"config": to_json_data(run.config), "run": encode_run(run, 0)}
+                failure = SearchFailure(shrunk_violation(test, run), case)
+            yield Played(failure, work_of(run))
+
+    return [whole_search(_TITLE, runs(), BUILT_IN_WALK_SHARE)]
 
 
 def repeat_built_in_walk(test: MachineTest, case: Any) -> SearchFailure | None:
@@ -86,10 +97,10 @@ def repeat_built_in_walk(test: MachineTest, case: Any) -> SearchFailure | None:
     return SearchFailure(shrunk_violation(test, run), case) if run.findings else None
 
 
-def failure_in_walk(test: MachineTest, wanted: settings) -> SearchFailure | None:
+def walk_searches(test: MachineTest, wanted: settings) -> list[Search[SearchFailure]]:
     """Check all invariants in the machine's configuration, or with ``vary_config`` in all."""
     if not _has_walks(test):
-        return None
+        return []
     machine = test.new_template()
     steps: float = hunt_steps_of(test.options, wanted)
     if _has_built_in_walk(test):
@@ -97,13 +108,15 @@ def failure_in_walk(test: MachineTest, wanted: settings) -> SearchFailure | None
     instances = _Instances(machine)
     checker = test.setup().start.checker
     walk = _walk(test, checker, instances.begin, varies=bool(test.options.vary_config))
-    for run in _limited(test, walk, steps, "all invariants"):
-        if failure := instances.failure_in(run):
-            return failure
-    for reason, count in instances.unchecked.items():
-        note = f"not checked: {format_count(count, 'run')} of that walk, because {reason}"
-        test.totals.add_notes([note])
-    return None
+
+    def runs() -> Runs:
+        for run in _limited(test, walk, steps, "all invariants"):
+            yield Played(instances.failure_in(run), work_of(run))
+        for reason, count in instances.unchecked.items():
+            note = f"not checked: {format_count(count, 'run')} of that walk, because {reason}"
+            test.totals.add_notes([note])
+
+    return [whole_search(_TITLE, runs())]
 
 
 def repeat_walk(test: MachineTest, case: Any) -> SearchFailure | None:
@@ -226,7 +239,6 @@ def runs_within(walk: MultiConfigWalk[Any], steps: float) -> Iterator[tuple[Run[
     runs = iter(walk)
     taken = recovery_steps = 0
     while taken < steps:
-        show_progress(partial("random walk: {:,} of {:,.0f} steps".format, taken, steps))
         before = small_steps_checked()
         run = next(runs)
         recovery_share = strategy_mix_of(run.model).recovery_share

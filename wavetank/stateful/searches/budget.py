@@ -1,0 +1,54 @@
+"""The work that a machine's test may do, which grows with the settings of its random runs."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Never
+
+from hypothesis import settings
+
+from wavetank.engine.client import SAMPLE_STEPS
+from wavetank.engine.turns import Engine, Search
+from wavetank.invariants.own.tracking import registered_controllers
+from wavetank.stateful.context.machine_test import MachineTest
+from wavetank.stateful.options.definitions import MachineKind
+
+STEPS_PER_RULE = 70
+"""The unit of the limits, for each rule that the test's settings allow in all its runs."""
+
+SHARE_WITHOUT_USER_CODE = 0.125
+"""The share of that for a machine that checks only the built-in invariants of the model."""
+
+PROCEDURE_BUDGET = 50_000
+"""The budget of a default test with a procedure, whose core has most of what it tests."""
+
+LEAST_PROCEDURE_SIZE = 0.5
+"""The part of that budget below which it never falls. Few random runs make no procedure shorter."""
+
+GROWTH = 1.5
+"""The exponent with which the budget grows beyond the default. A test that is given more time has
+to reach the runs that show nothing new, of which there are far more.
+"""
+
+
+def steps_of(test: MachineTest, wanted: settings) -> int:
+    """Return ``SearchBudget.steps``."""
+    has_changed_model = test.options.defect is not None or registered_controllers()
+    has_user_code = has_changed_model or test.setup().claims or test.definitions.rules
+    share = 1.0 if has_user_code else SHARE_WITHOUT_USER_CODE
+    return int(share * STEPS_PER_RULE * wanted.max_examples * wanted.stateful_step_count)
+
+
+def new_engine(
+    test: MachineTest, wanted: settings, background: Sequence[Search[Never]] = ()
+) -> Engine:
+    """Return an engine with the test's budget."""
+    options = test.options
+    default_size = options.default_examples * options.default_rules
+    size = wanted.max_examples * wanted.stateful_step_count / default_size
+    if test.definitions.has_procedure or test.definitions.kind is not MachineKind.CLUSTER:
+        budget = PROCEDURE_BUDGET * max(size, LEAST_PROCEDURE_SIZE)
+    else:
+        budget = SAMPLE_STEPS * steps_of(test, wanted)
+    excess = max(size, 1)
+    return Engine(budget * excess ** (GROWTH - 1), background, patience=excess)
