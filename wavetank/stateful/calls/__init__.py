@@ -1,1 +1,1 @@
-"""One call of a user's rule: its process, its own calls, and what is injected into them."""
+"""One call of a user's rule. ``rule_run.py`` runs it, and ``injector.py`` injects into it."""

@@ -1,8 +1,8 @@
-"""One call of a user's rule: injects what is planned inside it, and ends it if it never returns.
+"""One call of a user's rule: runs it, records its own calls, and ends it if it never returns.
 
 The rule is ordinary Python, and no thread suspends it. Each method that it calls reports here
-(``runtime/rule_calls.py``), and so does the fair schedule whenever time is about to pass. So do the
-calls of a procedure's concurrent clients, which also pass through their scheduler.
+(``runtime/rule_calls.py``). So do the calls of a procedure's concurrent clients, which also pass
+through their scheduler. ``injector.py`` decides what happens to those calls.
 """
 
 from __future__ import annotations
@@ -21,35 +21,26 @@ from attrs import evolve
 from wavetank.core.errors import BadInput
 from wavetank.core.interrupts.deadlines import ExternalTimeout
 from wavetank.core.interrupts.ending import ending_on_interrupt
-from wavetank.core.runs.run import why_not_enabled
 from wavetank.core.traces.disturbances import is_disturbance
 from wavetank.core.traces.places import (
-    DELAY_EVENTS,
-    LOSS_EVENTS,
     RESTART_CALL,
     Injection,
-    InjectionRecord,
     Interruption,
     Place,
     When,
     format_seconds,
 )
-from wavetank.model.cluster.clock import PassTime
-from wavetank.model.interface import Action
-from wavetank.stateful.calls.call_delays import may_be_late
 from wavetank.stateful.calls.call_records import NOTHING_TO_CHANGE, CallRecord
 from wavetank.stateful.calls.concurrency.call_texts import describe_request
 from wavetank.stateful.calls.concurrency.finalizers import finalize_young_objects
-from wavetank.stateful.calls.concurrency.origins import Origin
 from wavetank.stateful.calls.concurrency.runtime import Runtime
 from wavetank.stateful.calls.concurrency.scheduler import ClientOptions, Scheduler
 from wavetank.stateful.calls.concurrency.tasks import TaskKind
 from wavetank.stateful.calls.endless_loops import LoopDetector
 from wavetank.stateful.calls.foreign_clocks import ForeignClockGuard
-from wavetank.stateful.calls.late_writes import HeldWrite
+from wavetank.stateful.calls.injector import Injector
 from wavetank.stateful.calls.rule_errors import RuleErrors
 from wavetank.stateful.calls.rule_log import RuleLog
-from wavetank.stateful.calls.rule_places import PlaceList, early_repairs
 from wavetank.stateful.calls.unwinding import Unwind, failure_of_exit, is_exit_expected
 from wavetank.stateful.calls.user_clock import clock_of
 from wavetank.stateful.options.rule_options import RuleOptions
@@ -62,7 +53,6 @@ from wavetank.stateful.user_code.call_sites import (
     CallName,
     CallSite,
     call_stack,
-    describe_injection,
     method_of,
     site_of,
 )
@@ -80,7 +70,7 @@ CALLS_USERS_FUNCTIONS = True
 _INTERRUPTS = (KeyboardInterrupt, ExternalTimeout)
 
 
-class _Call(NamedTuple):
+class PresentCall(NamedTuple):
     """A call of the rule, and the time and the number of the run's actions when it began.
 
     ``position`` is that of its ``record`` in the log.
@@ -94,14 +84,14 @@ class _Call(NamedTuple):
     steps: int
 
     def place(self, when: When, second: int = 0) -> Place:
+        """Return one of its places."""
         return Place(self.name, self.number, when, second)
 
 
 class RuleRun:
-    """Runs a ``rule`` with the injections of a ``plan``, and records what happens in ``log``.
+    """Runs a ``rule``, and records what happens in ``log``. Its ``injector`` follows the ``plan``.
 
-    An injection is left out if the rule does not reach its place, or if it is not possible there.
-    ``began`` is the clock when it was called.
+    ``began`` is the clock when it was called, and ``call`` is the call that it is making.
     A procedure ``has_process`` from its call until its tasks have ended.
     """
 
@@ -117,24 +107,20 @@ class RuleRun:
         self._name = rule.__name__
         self._code = getattr(unwrap(rule), "__code__", None)
         self._options = options
-        self._pending = list(plan)
         self._running = execution.running
         self.began = execution.time.clock
         self._first_step = len(execution.run.actions)
-        self._call: _Call | None = None
+        self.call: PresentCall | None = None
         self._calls_by_name: Counter[str] = Counter()
         self._loops = LoopDetector(options)
-        self._seconds_between_calls = 0
         self._unwind: Unwind | None = None
         self._runner: FrameType
         self._forced_exit = ExitStack()
         self._undo_cleanup: Callable[[], None] = lambda: None
-        self._list: PlaceList | None = None
         self._unshown_contents: list[tuple[CallRecord, str]] = []
-        self._repair_steps: Iterator[Action] = iter(())
         self._foreign_clocks = ForeignClockGuard(execution.time, self.stop)
-        self._held: HeldWrite | None = None
         self.log = RuleLog()
+        self.injector = Injector(execution, self, options, plan)
         self._errors = RuleErrors(execution, rule, self.log)
         self.runtime = Runtime(execution, self) if options.is_procedure else None
         self.clients: Scheduler | None = None
@@ -151,7 +137,7 @@ class RuleRun:
     def _run(self, function: Callable[..., T], arguments: dict[str, Any]) -> T | None:
         __tracebackhide__ = True
         execution = self._execution
-        self._begin_listing()
+        self.injector.begin_listing()
         is_procedure = self._options.is_procedure
         earlier = len(execution.calls.procedures)  # each of them has had other random values
         if is_procedure:
@@ -174,7 +160,7 @@ class RuleRun:
         self.log.seconds = execution.time.clock - self.began
         if is_procedure and self._name in vars(type(execution.machine)):  # else it is inherited
             self._note_effect()
-        self.log.place_list = self._list
+        self.log.place_list = self.injector.place_list
         return result
 
     def _note_effect(self) -> None:
@@ -189,9 +175,8 @@ class RuleRun:
 
     def _run_to_end(self, function: Callable[..., T], arguments: dict[str, Any]) -> T | None:
         __tracebackhide__ = True
-        is_killed = any(each.event is Interruption.KILL for each in self._pending)
         unchanged = arguments
-        if is_killed:  # a Bundle's values outlive the process, as the machine's attributes do
+        if self.injector.plans_kill:  # a Bundle's values outlive the process, as attributes do
             unchanged = copy_containers(arguments, self._execution.arguments.bundles.results())
         try:
             with self._forced_exit:
@@ -275,9 +260,15 @@ class RuleRun:
         execution = self._execution
         self._undo_cleanup()
         if seconds := self._options.restart_after:
-            with self._in_call(self._new_record(RESTART_CALL, ())) as call:
+            with self._in_call(self.new_record(RESTART_CALL, ())) as call:
                 execution.time.take_fair_steps(execution.time.timing.run_for(seconds))
                 call.record.result = ""
+
+    def kill(self) -> NoReturn:
+        """End the process of a procedure, which then runs again."""
+        __tracebackhide__ = True
+        self._undo_cleanup = restore_point(self._execution.machine)
+        self.stop(None)
 
     def stop(self, error: BaseException | None) -> NoReturn:
         """End the rule with an error that it cannot catch, or kill it."""
@@ -295,7 +286,7 @@ class RuleRun:
     @property
     def present_call(self) -> CallRecord | None:
         """The record of the call that a procedure, or one of its clients, is making."""
-        return self._call.record if self._call and self._lists_calls else None
+        return self.call.record if self.call and self._lists_calls else None
 
     @property
     def _lists_calls(self) -> bool:
@@ -398,12 +389,12 @@ class RuleRun:
     @contextmanager
     def outside_call(self) -> Iterator[None]:
         """Put the present call aside, while other clients make theirs."""
-        call = self._call
-        self._call = None
+        call = self.call
+        self.call = None
         try:
             yield
         finally:
-            self._call = call
+            self.call = call
 
     def read_in_client(self, read: Callable[[], T], caller: FrameType) -> T:
         """Read the state as a call of the running client, at which nothing can be injected."""
@@ -414,30 +405,8 @@ class RuleRun:
         self.log.records.append(record)
         state = read()
         assert self.clients is not None
-        self.clients.after_call(record)
+        self.clients.interrupter.after_call(record)
         return state
-
-    def planned_interruption(self, place: Place, *events: Interruption) -> Injection | None:
-        """Return one of these events that is planned for a client's place, with any length."""
-        planned = (each for each in self._pending if each.event in events)
-        return next((each for each in planned if each.place.without_numbers() == place), None)
-
-    def is_planned(self, injection: Injection) -> bool:
-        """Return whether an injection is planned, and has not happened."""
-        return injection in self._pending
-
-    def record_turn(self, turn: Injection, origin: Origin) -> None:
-        """Record that a task is about to run out of order, while the procedure waits."""
-        waiting = self._new_record("concurrently()", site_of(origin.lines))
-        self.record_interruption(turn, turn, self._call.record if self._call else waiting)
-
-    def record_interruption(self, planned: Injection, actual: Injection, call: CallRecord) -> None:
-        """Record that a client is about to be interrupted before or after a call."""
-        record = evolve(call, injected=[], answered=None, interrupted=call)
-        record.note_start(self._second, len(self._execution.run.actions))
-        self.log.records.append(record)
-        self._pending[self._pending.index(planned)] = actual
-        self._record(actual, record)
 
     # Its calls.
 
@@ -445,7 +414,7 @@ class RuleRun:
     def is_in_own_code(self) -> bool:
         """Whether a call that is made now is the rule's, and not part of a call or an invariant."""
         clients = self.clients
-        if self._call is not None or (clients and clients.is_scheduling and not clients.running):
+        if self.call is not None or (clients and clients.is_scheduling and not clients.running):
             return False
         is_unwinding = clients is not None and (clients.is_abandoned or self._unwind)
         return self._execution.running == self._running or bool(is_unwinding)
@@ -470,7 +439,7 @@ class RuleRun:
             with self._in_call(record) as call:
                 self._delay(call)
                 place = call.place(When.BEFORE)
-                while (fault := self._visit(place)) is not None:
+                while (fault := self.injector.visit(place)) is not None:
                     self._execution.advance_within_call(fault)
                 yield record
             self._pass_held_write(call.place(When.AFTER), record)
@@ -485,9 +454,9 @@ class RuleRun:
                 self._unwind = Unwind(error, self._runner)
             raise
         if (clients := self.running_clients) is not None:
-            clients.after_call(record)
+            clients.interrupter.after_call(record)
         elif self.clients is not None and method_of(name) != "concurrently":
-            self.clients.pass_procedures_point(record, When.AFTER)
+            self.clients.interrupter.pass_procedures_point(record, When.AFTER)
 
     def _begin_call(self, name: CallName, caller: FrameType) -> CallRecord:
         """Return the record of a call, once it is its turn. End a rule that never finishes."""
@@ -495,10 +464,10 @@ class RuleRun:
         if self.clients is None or self.clients.running is None:
             stack = call_stack(caller, self._code)
             self._check_progress(name, site_of(stack))
-            record = evolve(self._new_record(str(name), site_of(stack)), stack=stack)
+            record = evolve(self.new_record(str(name), site_of(stack)), stack=stack)
             if self.clients is not None and method_of(name) != "concurrently":
-                self.clients.pass_procedures_point(record, When.BEFORE)
-                record.note_start(self._second, len(self._execution.run.actions))
+                self.clients.interrupter.pass_procedures_point(record, When.BEFORE)
+                record.note_start(self.second, len(self._execution.run.actions))
             return record
         assert self.runtime is not None
         self.check_deadline()
@@ -508,51 +477,45 @@ class RuleRun:
         thread = task.name.partition(" of ")[0]
         is_thread = task.kind is TaskKind.THREAD and not task.is_librarys_thread
         record = evolve(
-            self._new_record(str(name), site_of(origin.lines)),
+            self.new_record(str(name), site_of(origin.lines)),
             stack=origin.stack,
             client=self.clients.running.client,
             function=f"{origin.function}, {thread}" if is_thread else origin.function,
             is_background=task.is_background,
         )
-        self.clients.before_call(record, caller)
-        record.note_start(self._second, len(self._execution.run.actions))
+        self.clients.note_call(record, caller)
+        self.clients.interrupter.before_call(record)
+        record.note_start(self.second, len(self._execution.run.actions))
         return record
 
-    def _delay(self, call: _Call) -> None:
+    def _delay(self, call: PresentCall) -> None:
         """Let the planned time pass before a call. It is no part of that call, and has no place."""
         __tracebackhide__ = True
-        seconds = self._seconds_between_calls
-        for each in tuple(self._pending):
-            if each.event in DELAY_EVENTS and each.place == call.place(
-                When.BEFORE, each.place.second
-            ):
-                self._record(each)
-                seconds = each.place.second
-                if each.event is Interruption.DELAYS:
-                    self._seconds_between_calls = seconds
-        if not (seconds and may_be_late(call.name)):
+        if not (seconds := self.injector.delay_before(call)):
             return
         execution = self._execution
-        self._call = None
+        self.call = None
         execution.time.take_fair_steps(execution.time.timing.run_for(seconds))
-        self._call = call._replace(clock=execution.time.clock, steps=len(execution.run.actions))
-        call.record.note_start(self._second, self._call.steps)
+        self.call = call._replace(clock=execution.time.clock, steps=len(execution.run.actions))
+        call.record.note_start(self.second, self.call.steps)
 
     @property
-    def _second(self) -> float:
+    def second(self) -> float:
+        """The time since the rule was called."""
         return self._execution.time.now - self.began
 
-    def _new_record(self, name: str, site: CallSite) -> CallRecord:
-        return CallRecord(name, site, self._second, len(self._execution.run.actions))
+    def new_record(self, name: str, site: CallSite) -> CallRecord:
+        """Return the record of a call that begins now."""
+        return CallRecord(name, site, self.second, len(self._execution.run.actions))
 
     def _place_before(self, record: CallRecord) -> Place:
         """Return the first place of a call that is about to be made."""
         if (clients := self.running_clients) is not None:
-            return clients.place_of(record, When.BEFORE)
+            return clients.interrupter.place_of(record, When.BEFORE)
         return Place(record.name, self._calls_by_name[record.name] + 1, When.BEFORE)
 
     @contextmanager
-    def _in_call(self, record: CallRecord) -> Iterator[_Call]:
+    def _in_call(self, record: CallRecord) -> Iterator[PresentCall]:
         execution = self._execution
         place = self._place_before(record)
         name = place.call
@@ -560,13 +523,13 @@ class RuleRun:
         position = len(self.log.records)
         self.log.calls.append(name)
         self.log.records.append(record)
-        self._call = call = _Call(
+        self.call = call = PresentCall(
             name, number, record, position, execution.time.clock, record.steps
         )
         try:
             yield call
         finally:
-            self._call = None
+            self.call = None
             run = execution.run
             contents = describe_request(record.name, run, record.steps)
             if self.log.clients is not None:
@@ -577,212 +540,71 @@ class RuleRun:
                 actions = () if self.log.clients else run.actions[call.steps :]
                 if any(is_disturbance(run.model, each) for each in actions):
                     self.log.last_change = name, record.site
-            if self._list is not None:  # the time of a client's wait passes in `concurrently`
+            if (places := self.injector.place_list) is not None:
+                # The time of a client's wait passes in `concurrently`.
                 waited = 0 if record.client else execution.time.clock - call.clock
-                self._list.note_end_of_call(position, waited)
+                places.note_end_of_call(position, waited)
 
     def note_result(self, result: object) -> None:
         """Visit the place after the present call."""
         __tracebackhide__ = True
-        assert self._call is not None
+        assert self.call is not None
         if self._lists_calls:
             self.noted(result)
-        if self._options.is_procedure and len(self._execution.run.actions) > self._call.steps:
-            self._visit(self._call.place(When.AFTER))
+        if self._options.is_procedure and len(self._execution.run.actions) > self.call.steps:
+            self.injector.visit(self.call.place(When.AFTER))
 
     def noted(self, result: T) -> T:
         """Return the result of the present call, and remember it if it is a failure."""
-        assert self._call is not None
-        record = self._call.record
+        assert self.call is not None
+        record = self.call.record
         record.note_result(result, self._execution.kubectl.error, is_short=self._lists_calls)
-        has_waited = self._call.position + 1 < len(self.log.records) or self._second > record.second
+        has_waited = self.call.position + 1 < len(self.log.records) or self.second > record.second
         if record.client and has_waited and record.result and not record.injected:
-            record.note_answer(len(self.log.records), self._second)
+            record.note_answer(len(self.log.records), self.second)
         has_verdict = isinstance(result, bool) or type(result).__module__.startswith("wavetank.")
         if has_verdict and not result:
-            if self._list is not None:
-                self._list.note_failed_call()
+            if (places := self.injector.place_list) is not None:
+                places.note_failed_call()
             if record.result != NOTHING_TO_CHANGE:
                 line = record.site[0].number
                 reason = record.error or repr(result)
                 self.log.failed_call = f"{record.name} on line {line} returned: {reason}"
         return result
 
-    def before_time_passes(self, seconds: int) -> Action | int:
-        """Return the fault that is planned for now, or else the seconds that may pass."""
-        __tracebackhide__ = True
-        call = self._call
-        if call is None or self._execution.running != self._running:
-            return seconds
-        waited = self._execution.time.clock - call.clock
-        if (fault := self._visit(call.place(When.DURING, waited))) is not None:
-            return fault
-        places = (each.place for each in self._pending)
-        later = (each.second for each in places if each == call.place(When.DURING, each.second))
-        return min((seconds, *(second - waited for second in later if second > waited)))
-
-    def limit_jump(self, seconds: int) -> int:
-        """Return how many idle seconds of a lease may pass at once, without losing a place."""
-        return seconds if self._list is None else self._list.limit_jump(seconds, self._may_kill)
-
-    def pass_time(self, seconds: int) -> Iterator[Action]:
-        """Yield the steps of a wait that does not follow the fair schedule, with its faults."""
-        while seconds > 0:
-            step = self.before_time_passes(seconds)
-            if not isinstance(step, Action):
-                seconds -= step
-                step = PassTime(step)
-            yield step
-
     # The events of the network.
-
-    @property
-    def may_lose(self) -> bool:
-        """Whether the present call may lose its request, its reply or its watch."""
-        has_lost = any(map(self._has_happened, LOSS_EVENTS))
-        return self._options.lost_replies and self._call is not None and not has_lost
-
-    def offer(self, event: Interruption, when: When, second: int = 0, pause: float = 0) -> None:
-        """Let the search try an event in the present call. The numbers are those of its place."""
-        if self._list is not None and self._call is not None:
-            self._list.offer(event, self._call.place(when), second, pause)
-
-    def inject(self, event: Interruption, when: When) -> Place | None:
-        """If an event is planned for the present call, record it, and return its place."""
-        if self._call is None:
-            return None
-        place = self._call.place(when)
-        for each in self._pending:
-            if each.event is event and each.place.without_numbers() == place:
-                self._record(each)
-                return each.place
-        return None
 
     def pass_reply(self) -> None:
         """Pass the point at which a client can be cut off from the reply to the present call."""
-        if self._call is not None and (clients := self.running_clients) is not None:
-            clients.pass_cut_off_point(self._call.record, self._call.place(When.AFTER))
+        if self.call is not None and (clients := self.running_clients) is not None:
+            clients.interrupter.pass_cut_off_point(self.call.record, self.call.place(When.AFTER))
 
     def note_step(self) -> None:
         """Record which client, if any, is about to take an action."""
-        if self._call is not None and self._call.record.client:
-            self.log.client_calls[len(self._execution.run.actions)] = self._call.record
+        if self.call is not None and self.call.record.client:
+            self.log.client_calls[len(self._execution.run.actions)] = self.call.record
 
     def note_loss(self, *, is_reply: bool) -> None:
         """Record that the request of the present call, or its reply, does not arrive."""
-        assert self._call is not None
-        self.log.losses.append((len(self._execution.run.actions), self._call.record, is_reply))
-
-    def hold_write(self, send: Callable[[], object], seconds: float) -> None:
-        """Keep the lost write of the present call, which may arrive within that many seconds."""
-        assert self._call is not None
-        self.log.has_held_write = True
-        self._held = HeldWrite(send, self._call.record, self._execution.time.after(seconds))
+        assert self.call is not None
+        self.log.losses.append((len(self._execution.run.actions), self.call.record, is_reply))
 
     def _pass_held_write_before(self, call: CallRecord) -> None:
         """This place differs from that after the last call only by a read of the state."""
         __tracebackhide__ = True
         steps = len(self._execution.run.actions)
-        if self._held is not None and self._execution.steps_before_read == steps:
+        if self.injector.held_write is not None and self._execution.steps_before_read == steps:
             self._pass_held_write(self._place_before(call), call)
-            call.note_start(self._second, len(self._execution.run.actions))
+            call.note_start(self.second, len(self._execution.run.actions))
 
     def _pass_held_write(self, place: Place, call: CallRecord) -> None:
-        """Let the held write arrive if that is planned here, or else list that it could."""
+        """Let the held write arrive as a call of its own, if that is planned here."""
         __tracebackhide__ = True
-        held = self._held
-        if held is None or self._execution.time.now > held.deadline:
-            return
-        arrival = Injection(place, Interruption.LATE_WRITE)
-        if arrival in self._pending:
-            self._held = None
-            record = held.new_record(self._second, len(self._execution.run.actions))
+        if (held := self.injector.arriving_write(place, call)) is not None:
+            record = held.new_record(self.second, len(self._execution.run.actions))
             with self._in_call(record):
-                self._record(arrival)
+                self.injector.record(Injection(place, Interruption.LATE_WRITE))
                 held.arrive(self._execution, record, place.when)
-        elif self._list is not None:
-            self._list.offer_late_write(arrival, (call.client, call.stack, place.when))
-
-    # Injections.
-
-    def _has_happened(self, interruption: Interruption) -> bool:
-        return any(each.interruption is interruption for each in self.log.injected)
-
-    @property
-    def _may_kill(self) -> bool:
-        is_allowed = self._options.restart_after is not None
-        return is_allowed and not self._has_happened(Interruption.KILL)
-
-    def _early_repairs(self) -> list[Action]:
-        return early_repairs(self._execution, self._options, self.log.injected)
-
-    def _trial_repair(self) -> Action | None:
-        """Return a repair of the fault whose part in a failure this run tests."""
-        healed = self._execution.calls.healed_fault
-        if healed is None or not self.is_procedure:
-            return None
-        run = self._execution.run
-        repairs = (each for each, fault in self._execution.time.held_repairs() if fault == healed)
-        return next((e for e in repairs if why_not_enabled(run.model, run.state, e) is None), None)
-
-    def _visit(self, place: Place) -> Action | None:
-        """Return the next action of a place, or kill the rule, or list what is possible there."""
-        __tracebackhide__ = True
-        run = self._execution.run
-        if place.when is not When.AFTER and (step := next(self._repair_steps, None)) is not None:
-            return step
-        if place.when is not When.AFTER and (repair := self._trial_repair()) is not None:
-            return repair
-        for each in (each for each in self._pending if each.place == place):
-            if each.event is Interruption.REPAIR and (repairs := self._early_repairs()):
-                self._record(each)
-                self._repair_steps = self._execution.time.schedule.heal(repairs)
-                return self._visit(place)
-            if each.event is Interruption.KILL and self._may_kill:
-                self._record(each)
-                self._undo_cleanup = restore_point(self._execution.machine)
-                self.stop(None)
-            if isinstance(each.event, Interruption):
-                continue
-            if why_not_enabled(run.model, run.state, each.event) is None:
-                self._record(each)
-                return each.event
-        if self._list is not None:
-            assert self._call is not None
-            position = self._call.position
-            self._list.note(place, position, may_kill=self._may_kill)
-        return None
-
-    def _record(self, injection: Injection, call: CallRecord | None = None) -> None:
-        """Record that an injection is about to happen, by default in the present call."""
-        execution = self._execution
-        if call is None:
-            assert self._call is not None
-            call = self._call.record
-        is_second_run = self._has_happened(Interruption.KILL)
-        call.injected.append(injection)
-        text = describe_injection(injection, call.site, is_second_run=is_second_run)
-        if call.is_interruption:
-            text = call.describe_interruption()
-        if injection.event is Interruption.KILL:
-            text += f", and runs again {self._options.restart_after} s later"
-        interruption = injection.event if isinstance(injection.event, Interruption) else None
-        steps = len(execution.run.actions)
-        source = tuple(map(str, call.site))
-        self.log.injected.append(
-            InjectionRecord(injection.place, steps, interruption, text, source)
-        )
-        if self.log.clients is not None:
-            self.log.clients.note_injection()
-        self._pending.remove(injection)
-        if not self._pending:
-            execution.calls.note_last_injection()
-        self._begin_listing()
-
-    def _begin_listing(self) -> None:
-        """Places before the last injection belong to a run with fewer injections."""
-        if self._execution.calls.lists_places and not self._pending:
-            self._list = PlaceList(self._execution, self._options, self.log)
 
     # Failures.
 

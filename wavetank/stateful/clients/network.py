@@ -82,18 +82,19 @@ def exchange(execution: Execution[Any], request: Request[T]) -> T:
     __tracebackhide__ = True
     rule_run = execution.rule_run
     assert rule_run is not None
+    injector = rule_run.injector
     began = execution.time.now
     if (seconds := _failure_by_cut_off(execution, request, began)) is not None:
         return _lose_request(execution, request, seconds, MAX_LATE_SECONDS)
-    may_lose_request = rule_run.may_lose and not execution.kubectl.expects_rejection
-    if may_lose_request and (lost := rule_run.inject(Interruption.LOST_REQUEST, When.BEFORE)):
+    may_lose_request = injector.may_lose and not execution.kubectl.expects_rejection
+    if may_lose_request and (lost := injector.inject(Interruption.LOST_REQUEST, When.BEFORE)):
         return _lose_request(execution, request, _planned_seconds(request, lost), lost.second)
 
     steps = len(execution.run.actions)
     reply = request.send()
     has_acted = len(execution.run.actions) > steps
-    may_lose_reply = has_acted and rule_run.may_lose and bool(reply)
-    if may_lose_reply and (lost := rule_run.inject(Interruption.LOST_REPLY, When.AFTER)):
+    may_lose_reply = has_acted and injector.may_lose and bool(reply)
+    if may_lose_reply and (lost := injector.inject(Interruption.LOST_REPLY, When.AFTER)):
         return time_out(execution, request, _planned_seconds(request, lost), reply)
 
     rule_run.pass_reply()
@@ -110,9 +111,9 @@ def exchange(execution: Execution[Any], request: Request[T]) -> T:
     late = MAX_LATE_SECONDS if is_sent and request.send_late is not None else 0
     for seconds in lengths:
         if may_lose_reply:
-            rule_run.offer(Interruption.LOST_REPLY, When.AFTER, pause=seconds)
+            injector.offer(Interruption.LOST_REPLY, When.AFTER, pause=seconds)
         if may_lose_request:
-            rule_run.offer(Interruption.LOST_REQUEST, When.BEFORE, second=late, pause=seconds)
+            injector.offer(Interruption.LOST_REQUEST, When.BEFORE, second=late, pause=seconds)
     return reply
 
 
@@ -138,7 +139,7 @@ def _lose_request(execution: Execution[Any], request: Request[T], seconds: float
     assert execution.rule_run is not None
     result = time_out(execution, request, seconds)
     if late and request.send_late is not None:
-        execution.rule_run.hold_write(request.send_late, late)
+        execution.rule_run.injector.hold_write(request.send_late, late)
     return result
 
 
@@ -192,12 +193,12 @@ def watch_break(
     execution: Execution[Any], ways: Iterable[WatchBreak] = (WatchBreak.RESET,)
 ) -> WatchBreak | None:
     """Return how the watch that the present call reads breaks, so that its new events are lost."""
-    rule_run = execution.rule_run
-    if rule_run is None or not rule_run.may_lose:
+    injector = None if execution.rule_run is None else execution.rule_run.injector
+    if injector is None or not injector.may_lose:
         return None
     for way in ways:
-        rule_run.offer(Interruption.BROKEN_WATCH, When.BEFORE, second=way.value)
-    place = rule_run.inject(Interruption.BROKEN_WATCH, When.BEFORE)
+        injector.offer(Interruption.BROKEN_WATCH, When.BEFORE, second=way.value)
+    place = injector.inject(Interruption.BROKEN_WATCH, When.BEFORE)
     return None if place is None else WatchBreak(place.second)
 
 

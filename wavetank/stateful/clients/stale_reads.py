@@ -57,7 +57,8 @@ def stale_reply(
     if not past_stores:
         return None
     rule_run.log.may_lag = True
-    if place := rule_run.inject(Interruption.LAG, When.BEFORE):
+    injector = rule_run.injector
+    if place := injector.inject(Interruption.LAG, When.BEFORE):
         if not place.second:  # shrinking tries a lag of no writes
             return None
         past = past_stores[: place.second][-1]
@@ -68,8 +69,8 @@ def stale_reply(
     contents = [_without_revisions(each.store.do(request)[1]) for each in past_stores]
     for index, each in enumerate(contents):
         if each not in contents[:index]:
-            rule_run.offer(Interruption.LAG, When.BEFORE, second=index + 1)
-            rule_run.offer(Interruption.LAG, When.BEFORE, second=index + 1, pause=MAX_LAG_SECONDS)
+            injector.offer(Interruption.LAG, When.BEFORE, second=index + 1)
+            injector.offer(Interruption.LAG, When.BEFORE, second=index + 1, pause=MAX_LAG_SECONDS)
     return None
 
 

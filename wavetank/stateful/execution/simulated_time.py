@@ -158,7 +158,8 @@ class SimulatedTime:
         execution.check_last_action()  # it may read the time
         if any(map(is_user_declared, execution.run.checker.invariants)):  # they get the timers
             return 1
-        return seconds if execution.rule_run is None else execution.rule_run.limit_jump(seconds)
+        rule_run = execution.rule_run
+        return seconds if rule_run is None else rule_run.injector.limit_jump(seconds)
 
     def steps_for(self, action: Action) -> Iterable[Action]:
         """Return the steps to take for an action. With fair time, work comes before waiting."""
@@ -166,7 +167,7 @@ class SimulatedTime:
         if execution.fair_time and self._schedule:
             return self.schedule.fairly(action)
         if execution.rule_run is not None and isinstance(action, PassTime):
-            return execution.rule_run.pass_time(action.seconds)
+            return execution.rule_run.injector.pass_time(action.seconds)
         return (action,)
 
     def note_step(self, before: Any, action: Action) -> None:

@@ -1,11 +1,7 @@
 """Runs the tasks of one run of a procedure, one at a time: clients, threads and connections.
 
-A task runs until it waits or returns, and then the first one in the queue that can, unless a *turn*
-of another is planned. Time passes only while none can. An *interruption* falls at a *switch point*,
-just before or after a call, a read or a wait. A *switch* lets all other tasks go first, and a
-*pause* also holds the whole client back while time passes. A client that is *cut off* goes on, but
-its requests are held up (``clients/network.py``). The number of interruptions bounds the search,
-and turns are free, as in context bounding (Musuvathi and Qadeer, PLDI 2007).
+A task runs until it waits or returns, and then the first one in the queue that can. Time passes
+only while none can. ``interrupter.py`` decides where a run departs from that order.
 
 The procedure is a task too. It has no greenlet of its own, and runs the others while it waits.
 """
@@ -15,7 +11,6 @@ from __future__ import annotations
 import sys
 import threading
 from asyncio import CancelledError
-from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, nullcontext
 from math import inf
@@ -25,16 +20,16 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from wavetank.core.interception.thread_state import ThreadState
 from wavetank.core.modules.frames import package_of
-from wavetank.core.traces.places import Injection, Interruption, Place, When
-from wavetank.model.evolve import evolve
+from wavetank.core.traces.places import Interruption, When
 from wavetank.stateful.calls.call_records import CallRecord
 from wavetank.stateful.calls.concurrency.blocking import BlockingGuard
-from wavetank.stateful.calls.concurrency.client_log import Choice, ClientLog, SwitchPoint
+from wavetank.stateful.calls.concurrency.client_log import ClientLog
 from wavetank.stateful.calls.concurrency.hand_overs import (
     has_busy_threads,
     successor_of,
     wake_blocked,
 )
+from wavetank.stateful.calls.concurrency.interrupter import Interrupter
 from wavetank.stateful.calls.concurrency.leases import live_leases
 from wavetank.stateful.calls.concurrency.origins import Origin
 from wavetank.stateful.calls.concurrency.pauses import Pauses
@@ -48,7 +43,7 @@ from wavetank.stateful.calls.concurrency.stalls import (
 from wavetank.stateful.calls.concurrency.tasks import Task, TaskKind, Wait, counters_in
 from wavetank.stateful.calls.failure_kinds import is_test_failure
 from wavetank.stateful.calls.unwinding import Unwind
-from wavetank.stateful.user_code.call_sites import STATE_READ, SourceLine, method_of
+from wavetank.stateful.user_code.call_sites import SourceLine
 
 if TYPE_CHECKING:
     from wavetank.stateful.calls.concurrency.runtime import Runtime
@@ -63,8 +58,6 @@ TIMEOUT_DELAY = 2**-10
 
 _CONSEQUENCES = (Exception, BaseExceptionGroup, Unwind, CancelledError)
 """What a task may raise because it is being ended."""
-
-_RENEWAL = "etcd.lease_keep_alive"
 
 
 class ClientOptions(NamedTuple):
@@ -99,7 +92,7 @@ class Scheduler:
 
     - ``is_abandoned``: the remaining tasks are being unwound, and can make no call.
     - ``is_scheduling``: the procedure waits for the others.
-    - ``runs_clients``: it does so in ``concurrently``.
+    - ``runs_clients``: it does so in ``concurrently``, with these ``options``.
     """
 
     def __init__(
@@ -109,12 +102,12 @@ class Scheduler:
         self._rule_run = rule_run
         self._runtime = runtime
         self._log = rule_run.log.clients or ClientLog()
-        self._options = ClientOptions()
+        self.options = ClientOptions()
         self._stop_at = inf
         line = (SourceLine(runner.f_code.co_filename, runner.f_lineno),)
         kind = TaskKind.PROCEDURE
-        self._procedure = Task(kind, kind.value, 0, lambda: None, Origin(line, line, ""))
-        self._procedure.stand_for_caller(runner)
+        self.procedure = Task(kind, kind.value, 0, lambda: None, Origin(line, line, ""))
+        self.procedure.stand_for_caller(runner)
         self._queue: list[Task] = []
         self._dormant: list[Task] = []
         self._successor: Task | None = None
@@ -122,10 +115,10 @@ class Scheduler:
         self._switched_from: Task | None = None
         self._calls: dict[Task, CallRecord] = {}
         self._numbers = runtime.numbers
-        self._call_numbers: Counter[Task] = Counter()
         self._spins = SpinDetector(rule_run.began)
         self._stalls = StallDetector(execution.time.now)
         self.pauses = Pauses(execution, self._log, 0)
+        self.interrupter = Interrupter(execution, self, rule_run.injector, runtime, self._log)
         self.running: Task | None = None
         self.is_abandoned = False
         self.is_scheduling = False
@@ -137,12 +130,17 @@ class Scheduler:
     @property
     def present(self) -> Task:
         """The running task, or the procedure."""
-        return self.running or self._procedure
+        return self.running or self.procedure
 
     @property
     def is_busy(self) -> bool:
         """Whether the code that runs is not the procedure's own."""
         return self.is_scheduling or self.running is not None
+
+    @property
+    def has_threads(self) -> bool:
+        """Whether one of the tasks is a thread."""
+        return any(each.kind is TaskKind.THREAD for each in self._queue)
 
     @property
     def takes_waits(self) -> bool:
@@ -158,7 +156,7 @@ class Scheduler:
         began = time.now
         self._show_log()
         self._log.pause_limits.add(options.pause)
-        self._options = options
+        self.options = options
         self._stop_at = inf if options.stop_after is None else began + options.stop_after
         self.pauses = Pauses(self._execution, self._log, options.pause)
         self._stalls.note_progress(began)
@@ -172,7 +170,7 @@ class Scheduler:
             self.pauses.end_all()
             self._abandon(lambda task: task.client != 0 and not task.is_shared)
             self.runs_clients = False
-            self._options = ClientOptions()
+            self.options = ClientOptions()
             self._stop_at = inf
         self._log.note_duration(time.now - began)
         return [each.result for each in clients]
@@ -203,7 +201,7 @@ class Scheduler:
     def _run_others(self, wait: Wait | None) -> None:
         """Suspend the procedure. A library around its wait must not catch the others' errors."""
         __tracebackhide__ = True
-        procedure = self._procedure
+        procedure = self.procedure
         procedure.wait = wait
         if procedure not in self._queue:
             self._queue.append(procedure)
@@ -340,8 +338,7 @@ class Scheduler:
 
     def _position_in_own_code(self) -> int | None:
         """The procedure may block in real time, unless that holds up its threads."""
-        has_threads = any(each.kind is TaskKind.THREAD for each in self._queue)
-        is_watched = self.running is not None or (has_threads and not _is_in_subprocess())
+        is_watched = self.running is not None or (self.has_threads and not _is_in_subprocess())
         is_own = is_watched and self.present.is_current and self._rule_run.is_in_own_code
         log = self._rule_run.log
         return len(log.records) + log.library_work if is_own else None
@@ -362,10 +359,9 @@ class Scheduler:
             if self._conditions() and not is_handed_over:
                 time.step_until(self._have_all_woken, time.now)
             if ready := self._ready():
-                if successor in ready:
-                    self._switched_from = None
-                    return successor
-                return self._choose(ready)
+                candidates = [each for each in ready if each is not self._switched_from] or ready
+                self._switched_from = None
+                return successor if successor in ready else self.interrupter.choose_turn(candidates)
             self._let_time_pass()
         return None
 
@@ -401,32 +397,8 @@ class Scheduler:
 
     def _wake_from_outside(self) -> bool:
         """Return whether a task can go on, after what real threads and processes have done."""
-        self._wake_blocked(self._procedure)
+        self._wake_blocked(self.procedure)
         return bool(self._ready())
-
-    def _choose(self, ready: list[Task]) -> Task:
-        """Return the task whose turn is planned. Or else return the first, and list the others."""
-        candidates = [each for each in ready if each is not self._switched_from] or ready
-        self._switched_from = None
-        first = min(candidates, key=lambda each: each.is_overtaken)
-        if len(candidates) == 1:
-            return first
-        choice = Choice(self._log.count_choice(), first.name, self._rivals(first, candidates))
-        for task in candidates:
-            if self._rule_run.is_planned(turn := choice.turn_of(task.name)):
-                self._rule_run.record_turn(turn, self._procedure.origin_at(sys._getframe()))
-                return task
-        self._log.choices.append(choice)
-        return first
-
-    def _rivals(self, first: Task, candidates: list[Task]) -> tuple[str, ...]:
-        """Return the names of the tasks that could change the run by going before the first."""
-        distinct = [first]
-        for task in candidates:
-            is_mirror = not self._options.uses_results and any(map(task.is_twin_of, distinct))
-            if task is not first and not is_mirror:
-                distinct.append(task)
-        return tuple(each.name for each in distinct[1:])
 
     def _unpaused(self) -> list[Task]:
         tasks = (each for each in self._queue if not each.has_ended)
@@ -467,7 +439,7 @@ class Scheduler:
     ) -> Task:
         """Add a task to the running client, ahead of the other clients."""
         parent = self.present
-        owner = f"client {parent.client}" if parent.client else self._procedure.name
+        owner = f"client {parent.client}" if parent.client else self.procedure.name
         self._numbers[key := f"{kind.value} of {owner}"] += 1
         name = f"{kind.value} {self._numbers[key]} of {owner}"
         own = [n for n, each in enumerate(self._queue, 1) if each.client == parent.client]
@@ -556,94 +528,31 @@ class Scheduler:
         if self.is_abandoned:
             self.present.unwind(caller)
 
-    def before_call(self, call: CallRecord, caller: FrameType) -> None:
-        """Pass the switch point before a call of the running task."""
+    def note_call(self, call: CallRecord, caller: FrameType) -> None:
+        """Record that the running task begins a call."""
         __tracebackhide__ = True
         task = self.present.principal
         previous = self._calls.get(task)
         self._calls[task] = call
         if previous is not None:  # a read has its result only by now
             self._check_progress(previous, caller)
-        self._count(call)
-        self._pass_point(call, When.BEFORE)
-        if call.name != STATE_READ:
-            self.pass_cut_off_point(call, self.place_of(call, When.BEFORE))
 
-    def after_call(self, call: CallRecord) -> None:
-        """Pass the switch point after it. The user's records lack its outcome until it returns."""
-        __tracebackhide__ = True
-        for each in live_leases(self._execution):
-            self._log.note_duration(each.seconds)
-        self.pauses.note_call_of(call.client)
-        if call.name == STATE_READ:
-            self.note_clock_read()
-        self._pass_point(call, When.AFTER)
+    def look_for_rivals(self, when: When) -> bool:
+        """Evaluate invariants and conditions, and return whether another task could run now.
 
-    def pass_procedures_point(self, call: CallRecord, when: When) -> None:
-        """Pass a switch point at the procedure's own call, if it has threads."""
-        __tracebackhide__ = True
-        if not self.runs_clients and any(each.kind is TaskKind.THREAD for each in self._queue):
-            if when is When.BEFORE:
-                self._count(call)
-            self._pass_point(call, when)
-
-    def _count(self, call: CallRecord) -> None:
-        """Several connections of one event loop can each have a call in flight."""
-        self._numbers[name := self._name_in_places(call)] += 1
-        self._call_numbers[self.present] = self._numbers[name]
-
-    def _name_in_places(self, call: CallRecord) -> str:
-        """It has no arguments, since those may be random, or depend on the schedule."""
-        return f"{method_of(call.name)} in {self.present.principal.name}"
-
-    def place_of(self, call: CallRecord, when: When) -> Place:
-        """Return a place of the running task's present call."""
-        name = self._name_in_places(call)
-        return Place(name, self._call_numbers[self.present], when)
-
-    def _pass_point(self, call: CallRecord, when: When) -> None:
-        """Interrupt the running task if that is planned here, or else list that it could be."""
+        The running task keeps its turn.
+        """
         __tracebackhide__ = True
         task = self.present
-        if task.is_ending:
-            return
-        self._runtime.raise_if_swallowed()
-        self.pauses.note_point((task.principal.name, call.stack, when))
-        place = self.place_of(call, when)
-        planned = self._rule_run.planned_interruption(
-            place, Interruption.SWITCH, Interruption.PAUSE
-        )
-        if planned is not None and planned.event is Interruption.PAUSE:
-            seconds = self.pauses.allowed(planned.place.pause)
-            happening = Injection(evolve(place, pause=seconds), Interruption.PAUSE)
-            self._interrupt(planned, happening if seconds > 0 else None, call)
-        elif planned is not None:
-            self._interrupt(planned, planned, call)
-        else:
-            self._wake_blocked(task)
-            if self._conditions() or (when is When.BEFORE and self._has_unchecked_variables):
-                self._let_scheduler_look(when)
-            is_renewal = when is When.BEFORE and method_of(call.name) == _RENEWAL
-            is_main = not task.principal.is_background
-            pause = self.pauses.longest_possible(is_renewal=is_renewal and is_main)
-            pause = pause if task.client else 0
-            may_switch = any(each is not task for each in self._ready())
-            self._log.points.append(SwitchPoint(place, call.stack, may_switch, pause))
-
-    def pass_cut_off_point(self, call: CallRecord, place: Place) -> None:
-        """Cut the running client off if that is planned here, or else list that it could be."""
-        longest = self._options.cut_off
-        if not (longest and self.present.client) or self._log.cut_offs or self.present.is_ending:
-            return
-        planned = self._rule_run.planned_interruption(place, Interruption.CUT_OFF)
-        if planned is None:
-            self._log.points.append(SwitchPoint(place, call.stack, cut_off=longest))
-            return
-        seconds = min(planned.place.pause, longest)  # a trace may be older than the argument
-        actual = Injection(evolve(planned.place, pause=seconds), Interruption.CUT_OFF)
-        self._rule_run.record_interruption(planned, actual, call)
-        cut_off = self.pauses.begin(Interruption.CUT_OFF, self.present.client, seconds)
-        cut_off.fails_quickly = bool(planned.place.second)
+        self._wake_blocked(task)
+        if self._conditions() or (when is When.BEFORE and self._has_unchecked_variables):
+            self._move_to_end(task)
+            self._queue.insert(0, self._queue.pop())
+            self._successor = task
+            self._looking = task
+            self._suspend_at(when)
+            self._looking = None
+        return any(each is not task for each in self._ready())
 
     @property
     def _has_unchecked_variables(self) -> bool:
@@ -651,32 +560,13 @@ class Scheduler:
         execution = self._execution
         return execution.checks.awaits_only_calls and bool(execution.own_invariants.invariants)
 
-    def _let_scheduler_look(self, when: When) -> None:
-        """Let it evaluate invariants and conditions. The running task keeps its turn."""
+    def hold_back(self, when: When, pause: float) -> None:
+        """Let all other tasks go first. A pause of some seconds holds the whole client back."""
         __tracebackhide__ = True
         task = self.present
-        self._move_to_end(task)
-        self._queue.insert(0, self._queue.pop())
-        self._successor = task
-        self._looking = task
-        self._suspend_at(when)
-        self._looking = None
-
-    def _suspend_at(self, when: When) -> None:
-        __tracebackhide__ = True
-        with ExitStack() as unchecked:
-            if when is When.AFTER:
-                unchecked.enter_context(self._execution.checks.as_one_step())
-            self._suspend()
-
-    def _interrupt(self, planned: Injection, actual: Injection | None, call: CallRecord) -> None:
-        __tracebackhide__ = True
-        task = self.present
-        actual = actual or Injection(evolve(planned.place, pause=0), Interruption.SWITCH)
-        self._rule_run.record_interruption(planned, actual, call)
         held = [task]
-        if actual.event is Interruption.PAUSE:
-            self.pauses.begin(Interruption.PAUSE, task.client, actual.place.pause)
+        if pause:
+            self.pauses.begin(Interruption.PAUSE, task.client, pause)
             others = (each for each in self._queue if each.client == task.client and each != task)
             held += (each for each in others if not (each.wait and each.wait.is_local))
         else:
@@ -684,7 +574,14 @@ class Scheduler:
         for each in held:
             each.note_overtaken()
             self._move_to_end(each)
-        self._suspend_at(planned.place.when)
+        self._suspend_at(when)
+
+    def _suspend_at(self, when: When) -> None:
+        __tracebackhide__ = True
+        with ExitStack() as unchecked:
+            if when is When.AFTER:
+                unchecked.enter_context(self._execution.checks.as_one_step())
+            self._suspend()
 
     def _defer_timeouts(self, client: int, seconds: float) -> None:
         """Let no request time out only because its own client is held up for so much longer."""

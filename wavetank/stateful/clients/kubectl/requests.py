@@ -218,7 +218,7 @@ def _steps_of_request(execution: Execution[Any], name: str) -> Iterator[Action]:
     if plane.etcd is None:
         send = Send(KUBECTL, name)
         while execution.run.model.why_not(execution.run.state, send) is None:
-            fault = execution.rule_run and execution.rule_run.before_time_passes(0)
+            fault = execution.rule_run and execution.rule_run.injector.before_time_passes(0)
             yield fault if isinstance(fault, Action) else send
     else:
         from wavetank.model.assembled.full import WorkOff

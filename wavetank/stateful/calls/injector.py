@@ -1,0 +1,257 @@
+"""Decides what happens inside one call of a rule: follows a plan, and then lists what could.
+
+The rule's run asks at each of its calls, the network for each request, and the fair schedule
+whenever time is about to pass.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from typing import TYPE_CHECKING, Any
+
+from attrs import evolve
+
+from wavetank.core.runs.run import why_not_enabled
+from wavetank.core.traces.places import (
+    DELAY_EVENTS,
+    LOSS_EVENTS,
+    Injection,
+    InjectionRecord,
+    Interruption,
+    Place,
+    When,
+)
+from wavetank.model.cluster.clock import PassTime
+from wavetank.model.interface import Action
+from wavetank.stateful.calls.call_delays import may_be_late
+from wavetank.stateful.calls.call_records import CallRecord
+from wavetank.stateful.calls.concurrency.origins import Origin
+from wavetank.stateful.calls.late_writes import HeldWrite
+from wavetank.stateful.calls.rule_places import PlaceList, early_repairs
+from wavetank.stateful.options.rule_options import RuleOptions
+from wavetank.stateful.user_code.call_sites import describe_injection, site_of
+
+if TYPE_CHECKING:
+    from wavetank.stateful.calls.rule_run import PresentCall, RuleRun
+    from wavetank.stateful.execution.execution import Execution
+
+
+class Injector:
+    """Leaves an injection out if the rule does not reach its place, or if it is not possible there.
+
+    - ``place_list``: the places since the last injection, if the search lists them.
+    - ``held_write``: the lost write that may still arrive.
+    """
+
+    def __init__(
+        self,
+        execution: Execution[Any],
+        rule_run: RuleRun,
+        options: RuleOptions,
+        plan: Sequence[Injection],
+    ) -> None:
+        self._execution = execution
+        self._rule_run = rule_run
+        self._log = rule_run.log
+        self._options = options
+        self._running = execution.running
+        self._pending = list(plan)
+        self._seconds_between_calls = 0
+        self._repair_steps: Iterator[Action] = iter(())
+        self.place_list: PlaceList | None = None
+        self.held_write: HeldWrite | None = None
+
+    # Faults, delays and kills.
+
+    @property
+    def plans_kill(self) -> bool:
+        """Whether a kill is planned, and has not happened."""
+        return any(each.event is Interruption.KILL for each in self._pending)
+
+    def visit(self, place: Place) -> Action | None:
+        """Return the next action of a place, or kill the rule, or list what is possible there."""
+        __tracebackhide__ = True
+        run = self._execution.run
+        if place.when is not When.AFTER and (step := next(self._repair_steps, None)) is not None:
+            return step
+        if place.when is not When.AFTER and (repair := self._trial_repair()) is not None:
+            return repair
+        for each in (each for each in self._pending if each.place == place):
+            if each.event is Interruption.REPAIR and (repairs := self._early_repairs()):
+                self.record(each)
+                self._repair_steps = self._execution.time.schedule.heal(repairs)
+                return self.visit(place)
+            if each.event is Interruption.KILL and self._may_kill:
+                self.record(each)
+                self._rule_run.kill()
+            if isinstance(each.event, Interruption):
+                continue
+            if why_not_enabled(run.model, run.state, each.event) is None:
+                self.record(each)
+                return each.event
+        if self.place_list is not None:
+            assert self._rule_run.call is not None
+            position = self._rule_run.call.position
+            self.place_list.note(place, position, may_kill=self._may_kill)
+        return None
+
+    def delay_before(self, call: PresentCall) -> int:
+        """Return the seconds that are planned to pass before a call."""
+        seconds = self._seconds_between_calls
+        for each in tuple(self._pending):
+            if each.event in DELAY_EVENTS and each.place == call.place(
+                When.BEFORE, each.place.second
+            ):
+                self.record(each)
+                seconds = each.place.second
+                if each.event is Interruption.DELAYS:
+                    self._seconds_between_calls = seconds
+        return seconds if seconds and may_be_late(call.name) else 0
+
+    def before_time_passes(self, seconds: int) -> Action | int:
+        """Return the fault that is planned for now, or else the seconds that may pass."""
+        __tracebackhide__ = True
+        call = self._rule_run.call
+        if call is None or self._execution.running != self._running:
+            return seconds
+        waited = self._execution.time.clock - call.clock
+        if (fault := self.visit(call.place(When.DURING, waited))) is not None:
+            return fault
+        places = (each.place for each in self._pending)
+        later = (each.second for each in places if each == call.place(When.DURING, each.second))
+        return min((seconds, *(second - waited for second in later if second > waited)))
+
+    def limit_jump(self, seconds: int) -> int:
+        """Return how many idle seconds of a lease may pass at once, without losing a place."""
+        places = self.place_list
+        return seconds if places is None else places.limit_jump(seconds, self._may_kill)
+
+    def pass_time(self, seconds: int) -> Iterator[Action]:
+        """Yield the steps of a wait that does not follow the fair schedule, with its faults."""
+        while seconds > 0:
+            step = self.before_time_passes(seconds)
+            if not isinstance(step, Action):
+                seconds -= step
+                step = PassTime(step)
+            yield step
+
+    def _has_happened(self, interruption: Interruption) -> bool:
+        return any(each.interruption is interruption for each in self._log.injected)
+
+    @property
+    def _may_kill(self) -> bool:
+        is_allowed = self._options.restart_after is not None
+        return is_allowed and not self._has_happened(Interruption.KILL)
+
+    def _early_repairs(self) -> list[Action]:
+        return early_repairs(self._execution, self._options, self._log.injected)
+
+    def _trial_repair(self) -> Action | None:
+        """Return a repair of the fault whose part in a failure this run tests."""
+        healed = self._execution.calls.healed_fault
+        if healed is None or not self._options.is_procedure:
+            return None
+        run = self._execution.run
+        repairs = (each for each, fault in self._execution.time.held_repairs() if fault == healed)
+        return next((e for e in repairs if why_not_enabled(run.model, run.state, e) is None), None)
+
+    # The events of the network.
+
+    @property
+    def may_lose(self) -> bool:
+        """Whether the present call may lose its request, its reply or its watch."""
+        has_lost = any(map(self._has_happened, LOSS_EVENTS))
+        return self._options.lost_replies and self._rule_run.call is not None and not has_lost
+
+    def offer(self, event: Interruption, when: When, second: int = 0, pause: float = 0) -> None:
+        """Let the search try an event in the present call. The numbers are those of its place."""
+        if self.place_list is not None and (call := self._rule_run.call) is not None:
+            self.place_list.offer(event, call.place(when), second, pause)
+
+    def inject(self, event: Interruption, when: When) -> Place | None:
+        """If an event is planned for the present call, record it, and return its place."""
+        call = self._rule_run.call
+        if call is None or (planned := self.planned(call.place(when), event)) is None:
+            return None
+        self.record(planned)
+        return planned.place
+
+    def hold_write(self, send: Callable[[], object], seconds: float) -> None:
+        """Keep the lost write of the present call, which may arrive within that many seconds."""
+        assert self._rule_run.call is not None
+        self._log.has_held_write = True
+        deadline = self._execution.time.after(seconds)
+        self.held_write = HeldWrite(send, self._rule_run.call.record, deadline)
+
+    def arriving_write(self, place: Place, call: CallRecord) -> HeldWrite | None:
+        """Release the held write if its arrival is planned here, or else list that it could be."""
+        held = self.held_write
+        if held is None or self._execution.time.now > held.deadline:
+            return None
+        arrival = Injection(place, Interruption.LATE_WRITE)
+        if arrival in self._pending:
+            self.held_write = None
+            return held
+        if self.place_list is not None:
+            self.place_list.offer_late_write(arrival, (call.client, call.stack, place.when))
+        return None
+
+    # The turns and interruptions of concurrent clients.
+
+    def planned(self, place: Place, *events: Interruption) -> Injection | None:
+        """Return one of these events that is planned for a place, with any length."""
+        for each in self._pending:
+            if each.event in events and each.place.without_numbers() == place:
+                return each
+        return None
+
+    def is_planned(self, injection: Injection) -> bool:
+        """Return whether an injection is planned, and has not happened."""
+        return injection in self._pending
+
+    def record_turn(self, turn: Injection, origin: Origin) -> None:
+        """Record that a task is about to run out of order, while the procedure waits."""
+        call = self._rule_run.call
+        waiting = self._rule_run.new_record("concurrently()", site_of(origin.lines))
+        self.record_interruption(turn, turn, call.record if call else waiting)
+
+    def record_interruption(self, planned: Injection, actual: Injection, call: CallRecord) -> None:
+        """Record that a client is about to be interrupted before or after a call."""
+        record = evolve(call, injected=[], answered=None, interrupted=call)
+        record.note_start(self._rule_run.second, len(self._execution.run.actions))
+        self._log.records.append(record)
+        self._pending[self._pending.index(planned)] = actual
+        self.record(actual, record)
+
+    # What has happened.
+
+    def record(self, injection: Injection, call: CallRecord | None = None) -> None:
+        """Record that an injection is about to happen, by default in the present call."""
+        execution = self._execution
+        if call is None:
+            assert self._rule_run.call is not None
+            call = self._rule_run.call.record
+        is_second_run = self._has_happened(Interruption.KILL)
+        call.injected.append(injection)
+        text = describe_injection(injection, call.site, is_second_run=is_second_run)
+        if call.is_interruption:
+            text = call.describe_interruption()
+        if injection.event is Interruption.KILL:
+            text += f", and runs again {self._options.restart_after} s later"
+        interruption = injection.event if isinstance(injection.event, Interruption) else None
+        steps = len(execution.run.actions)
+        source = tuple(map(str, call.site))
+        self._log.injected.append(
+            InjectionRecord(injection.place, steps, interruption, text, source)
+        )
+        if self._log.clients is not None:
+            self._log.clients.note_injection()
+        self._pending.remove(injection)
+        if not self._pending:
+            execution.calls.note_last_injection()
+        self.begin_listing()
+
+    def begin_listing(self) -> None:
+        """List places once the plan is done. Earlier ones belong to a run with a shorter plan."""
+        if self._execution.calls.lists_places and not self._pending:
+            self.place_list = PlaceList(self._execution, self._options, self._log)
