@@ -140,6 +140,17 @@ class InjectionCounts:
             self.timeouts.add(place.pause)
         self.kinds.add(kind_of(injection))
 
+    def plus(self, other: InjectionCounts) -> InjectionCounts:
+        """Return the sum with the counts of another search."""
+        hit = {line: True for line, is_hit in self.lines.items() if is_hit}
+        return InjectionCounts(
+            self.places | other.places,
+            self.kinds | other.kinds,
+            self.lines | other.lines | hit,
+            self.keys_left + other.keys_left,
+            self.timeouts | other.timeouts,
+        )
+
     def describe(self, noun: str = "place") -> str:
         """Return a phrase such as ``faults and kills at 18 places of reboot``."""
         if not self.places:

@@ -10,19 +10,12 @@ from attrs import evolve
 from wavetank.search.reduction.reads import OutsideSlice
 from wavetank.stateful.calls.failure_kinds import InvalidScript
 from wavetank.stateful.calls.rule_log import RuleLog
-from wavetank.stateful.calls.rule_places import PlaceList
 from wavetank.stateful.execution.script_replay import new_replay_machine, run_script_on_new_machine
 from wavetank.stateful.execution.scripts import MachineScript
 from wavetank.stateful.hypothesis_api.overhead import reset_hypothesis_targets
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine
-
-
-def list_places(machine: ModelMachine[Any], script: MachineScript) -> PlaceList | None:
-    """Return the places of the call with which a script ends, if it returns."""
-    log = log_of_last_call(machine, script)
-    return None if log is None else log.place_list
 
 
 def log_of_last_call(machine: ModelMachine[Any], script: MachineScript) -> RuleLog | None:

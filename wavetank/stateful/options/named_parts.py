@@ -48,13 +48,6 @@ def names_in_code(machine: MachineClass) -> frozenset[str]:
     return _names[machine]
 
 
-def names_clients(machine: MachineClass) -> bool:
-    """Return whether a test's code names ``concurrently``, and that is not its own attribute."""
-    method = getattr(machine, "concurrently", None)
-    is_built_in = getattr(method, "__module__", "").startswith("wavetank.")
-    return is_built_in and "concurrently" in names_in_code(machine)
-
-
 def with_parts(
     cluster: KubeConfig, manifests: Manifests, parts: Collection[str], omitted: set[str]
 ) -> KubeConfig:

@@ -18,6 +18,8 @@ from wavetank.stateful.calls.concurrency.client_log import ClientLog
 from wavetank.stateful.execution.scripts import RuleInvocation
 from wavetank.stateful.hypothesis_api.draws import describe_argument, describe_arguments
 
+MAX_INTERRUPTIONS = 3
+
 MAX_LISTED_VALUES = 6
 
 
@@ -42,8 +44,9 @@ class ScheduleCounts:
     - ``omits_built_ins``: whether they lack the built-in invariants that the other runs check.
     """
 
-    levels: list[Progress] = field(factory=list)
-    played: int = 0
+    levels: list[Progress] = field(
+        factory=lambda: [Progress() for _ in range(MAX_INTERRUPTIONS + 1)]
+    )
     with_fault: int = 0
     kinds: set[str] = field(factory=set)
     in_random_runs: int = 0
@@ -53,9 +56,18 @@ class ScheduleCounts:
     forbids_pauses: bool = False
     omits_built_ins: bool = False
 
-    def note_run(self, clients: ClientLog, plan: Sequence[Injection]) -> None:
-        """Count a schedule without a fault."""
-        self.played += 1
+    def expect(self, interruptions: int) -> None:
+        """Count a schedule without a fault as left."""
+        self.levels[interruptions].left += 1
+
+    def note_call_without_clients(self) -> None:
+        """Record that an expected call has no schedules."""
+        self.levels[0].left -= 1
+
+    def note_run(self, clients: ClientLog, plan: Sequence[Injection], interruptions: int) -> None:
+        """Count an expected schedule as played."""
+        self.levels[interruptions].left -= 1
+        self.levels[interruptions].played += 1
         self.forbids_pauses |= 0 in clients.pause_limits
         for each in clients.pauses[:1]:
             self.longest_pause = max(self.longest_pause, each.length)
@@ -65,18 +77,14 @@ class ScheduleCounts:
             if injection.event is Interruption.CUT_OFF:
                 self.longest_cut_off = max(self.longest_cut_off, injection.place.pause)
 
-    def add_level(self, progress: Progress) -> None:
-        """Record how far the search has got with the next number of interruptions."""
-        self.levels.append(progress)
-
     def note_fault(self, plan: Sequence[Injection]) -> None:
         """Count a schedule with a fault, or with an event of the network."""
         self.with_fault += 1
         self.kinds.update(kind_of(each) for each in plan if each.event not in SCHEDULE_EVENTS)
 
-    def note_random_runs(self, count: int) -> None:
-        """Count the repetitions of a random run."""
-        self.in_random_runs += count
+    def note_random_run(self) -> None:
+        """Count a schedule of a random run's call, or one in a random order."""
+        self.in_random_runs += 1
 
 
 @frozen
@@ -96,15 +104,6 @@ class ScheduleCoverage:
     def has_model_steps(self) -> bool:
         """Whether it began after all steps of a random run, and not only after the user's calls."""
         return any(isinstance(each, Action) for each in self.earlier)
-
-    def has(self, calls: Sequence[RuleInvocation]) -> bool:
-        """Return whether it has covered the last of these calls, after the others."""
-        *earlier, call = calls
-        is_listed = all(
-            repr(value) in map(repr, self.arguments[name].values[: self.combinations])
-            for name, value in call.arguments.items()
-        )
-        return is_listed and repr(tuple(earlier)) == repr(self.earlier)
 
     def describe(self) -> Iterator[str]:
         """Yield lines that begin with ``complete``, ``sampled``, ``not tried`` or ``assumed``."""

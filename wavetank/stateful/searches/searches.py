@@ -16,6 +16,7 @@ from hypothesis._settings import local_settings
 from hypothesis.errors import UnsatisfiedAssumption
 
 from wavetank.core.errors import BadInput
+from wavetank.engine.turns import Engine
 from wavetank.search.reduction.reads import OutsideSlice
 from wavetank.stateful.calls.failure_kinds import is_test_failure
 from wavetank.stateful.context.case_failures import SearchFailure
@@ -26,9 +27,9 @@ from wavetank.stateful.searches.controllers import (
     failure_in_controllers,
     repeat_controller_run,
 )
+from wavetank.stateful.searches.inside_calls import inside_call_searches, repeat_inside_call
 from wavetank.stateful.searches.random_runs import failure_in_random_runs, repeat_random_run
 from wavetank.stateful.searches.scenarios import failure_in_scenarios, repeat_scenario
-from wavetank.stateful.searches.schedules import failure_in_schedules, repeat_schedule
 from wavetank.stateful.searches.shipped_traces import (
     failure_in_shipped_traces,
     repeat_shipped_trace,
@@ -56,16 +57,39 @@ class Search:
     repeat: Callable[[MachineTest, Any], SearchFailure | None]
 
 
+BUDGET = 10_000
+"""The work for the samples inside calls. A higher ``max_examples`` raises it."""
+
+
+class _InsideSearches(list[Any]):
+    """The searches inside a test's calls, which go on after its random runs."""
+
+
+def _failure_inside_calls(test: MachineTest, wanted: settings) -> SearchFailure | None:
+    test.state_of(_InsideSearches)[:] = inside_call_searches(test, wanted)
+    return _failure_inside_drawn_calls(test, wanted, 1)
+
+
+def _failure_inside_drawn_calls(
+    test: MachineTest, wanted: settings, share: float = 0.3
+) -> SearchFailure | None:
+    scale = max(wanted.max_examples / test.options.default_examples, 1)
+    engine = Engine[SearchFailure](share * scale * BUDGET)
+    engine.add(*test.state_of(_InsideSearches))
+    return engine.play()
+
+
 RANDOM_RUNS = Search("random runs", failure_in_random_runs, repeat_random_run)
 
 SEARCHES = (
     Search("controllers", failure_in_controllers, repeat_controller_run),
     Search("timelines", failure_in_timelines, repeat_timeline),
-    Search("schedules", failure_in_schedules, repeat_schedule),
+    Search("inside calls", _failure_inside_calls, repeat_inside_call),
     Search("scenarios", failure_in_scenarios, repeat_scenario),
     Search("walk for the built-in invariants", failure_in_built_in_walk, repeat_built_in_walk),
     Search("shipped traces", failure_in_shipped_traces, repeat_shipped_trace),
     RANDOM_RUNS,
+    Search("inside the calls of random runs", _failure_inside_drawn_calls, repeat_inside_call),
     Search("walk for all invariants", failure_in_walk, repeat_walk),
 )
 

@@ -1,4 +1,4 @@
-"""The arguments with which the schedules of a procedure are searched.
+"""The arguments with which a rule is searched.
 
 They are the listed values of each strategy, or the ends of its range, or else a few examples.
 """

@@ -1,0 +1,75 @@
+"""Writes a failing plan as JSON data for the example database, and plays that again."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import Any
+
+from wavetank.model.interface import Action, Model
+from wavetank.search.assumptions.assumptions import Assumptions
+from wavetank.search.timelines.timeline import RuleChoice, decode_call, encode_call
+from wavetank.search.walks.corpus import decode_actions, encode_actions
+from wavetank.stateful.context.case_failures import CaseFailure, SearchFailure
+from wavetank.stateful.context.machine_test import MachineTest
+from wavetank.stateful.execution.scripts import MachineScript, RuleInvocation
+from wavetank.stateful.searches.inside_calls.plans import Call, Injections, Part, Plan
+from wavetank.stateful.searches.inside_calls.player import replay
+from wavetank.stateful.traces.rule_arguments import (
+    UnusableArguments,
+    dump_arguments,
+    load_arguments,
+)
+
+
+def case_of(plan: Plan) -> Any:
+    """Return the data, or None if an argument or the start of the plan has no literal."""
+    machine = plan.call.machine
+    model = machine._wavetank.run.model
+    script = plan.as_script()
+    if script.start is not None and not isinstance(script.start, Assumptions):
+        return None
+    entries = [_encode(model, type(machine).__module__, each) for each in script.entries]
+    if None in entries:
+        return None
+    return {
+        "entries": entries,
+        "assumptions": None if script.start is None else script.start.words(),
+        "fair_time": script.fair_time,
+        "injections": plan.call.injections.name,
+    }
+
+
+def repeat_inside_call(test: MachineTest, case: Any) -> SearchFailure | None:
+    """Play the plan of :func:`case_of`."""
+    machine = test.new_template()
+    model = test.setup().start.model
+    with suppress(UnusableArguments, LookupError):  # the machine has changed since
+        entries = tuple(_decode(test, model, each) for each in case["entries"])
+        words = case["assumptions"]
+        start = None if words is None else Assumptions.from_words(words)
+        script = MachineScript(entries, start=start, fair_time=case["fair_time"])
+        call = Call(machine, script, None, Injections[case["injections"]])
+        plan = Plan(call, Part.DRAWN_CALLS, call.invocation.inside)
+        if failure := replay(plan):
+            return SearchFailure.of_run(CaseFailure(machine, failure), case)
+    return None
+
+
+def _encode(model: Model[Any], home: str, entry: Action | RuleInvocation) -> Any:
+    if isinstance(entry, Action):
+        return {"action": encode_actions(model, (entry,))}
+    arguments = dump_arguments(entry.arguments, home)
+    if arguments is None:
+        return None
+    call = encode_call(model, RuleChoice(entry.rule, inside=entry.inside))
+    return {"call": call, "arguments": arguments, "number": entry.number}
+
+
+def _decode(test: MachineTest, model: Model[Any], data: Any) -> Action | RuleInvocation:
+    if "action" in data:
+        return decode_actions(model, data["action"])[0]
+    call = decode_call(model, data["call"])
+    if call.rule not in test.definitions.rules:
+        raise LookupError(call.rule)
+    arguments = load_arguments(data["arguments"], test.machine.__module__)
+    return RuleInvocation(call.rule, arguments, call.inside, data["number"])
