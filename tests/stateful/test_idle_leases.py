@@ -14,8 +14,6 @@ from tests.support.apart import run_pytest_in_fork
 from wavetank import EtcdConfig, always
 from wavetank.model.etcd.config import ServerConfig
 from wavetank.stateful import EtcdMachine
-from wavetank.stateful.calls.rule_places import PLACES_IN_LEASE
-from wavetank.stateful.searches.injections import MAX_FROM_START
 
 pytestmark = pytest.mark.slow
 
@@ -239,7 +237,3 @@ def test_a_search_still_reaches_the_seconds_of_a_lease(tmp_path, no_margins, bod
     result = run_pytest_in_fork(tmp_path, "--tank-jobs", "1", "--tank-fix-seconds", "0")
     result.assert_outcomes(failed=1)
     result.stdout.fnmatch_lines([expected])
-
-
-def test_spaced_places_are_too_many_to_be_reported_as_complete():
-    assert PLACES_IN_LEASE > MAX_FROM_START

@@ -2,6 +2,7 @@
 # at run time.
 
 from .base import ModelMachine as ModelMachine
+from .calls.concurrency.scheduler import BackgroundTask as BackgroundTask
 from .claims.control_plane_claims import controllers_reconcile as controllers_reconcile
 from .claims.control_plane_claims import (
     no_acknowledged_write_is_lost as no_acknowledged_write_is_lost,
@@ -22,7 +23,6 @@ from .clients.kubectl.requests import RejectedRequestWarning as RejectedRequestW
 from .clients.node_operations import NodeOperationResult as NodeOperationResult
 from .clients.worker_nodes import WorkerAnswer as WorkerAnswer
 from .clients.worker_nodes import Workers as Workers
-from .calls.concurrency.scheduler import BackgroundTask as BackgroundTask
 from .machines import ClusterMachine as ClusterMachine
 from .machines import ConsensusMachine as ConsensusMachine
 from .machines import EtcdMachine as EtcdMachine

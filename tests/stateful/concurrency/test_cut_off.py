@@ -18,6 +18,7 @@ from tests.stateful.concurrency.machines import (
     replays,
     summary_of,
 )
+from tests.support.budgets import limit_search
 from wavetank import ControlPlaneConfig
 from wavetank.core.traces.trace_file import dump_trace, load_trace
 from wavetank.etcd import Compare, Put
@@ -64,7 +65,7 @@ class Election(Etcd):
 
 
 def test_a_leader_that_ignores_timeouts_leads_beside_the_next(monkeypatch):
-    monkeypatch.setattr("wavetank.stateful.searches.schedules.BUDGET", 20_000)
+    limit_search(monkeypatch, 20_000)
     trace = counterexample(Election)
     assert interruptions(trace) == ["cut off"]
     assert trace.machine.calls[0].inside[0].place.pause < 30

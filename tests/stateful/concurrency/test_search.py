@@ -19,6 +19,7 @@ from tests.stateful.concurrency.machines import (
     machine_of,
     summary_of,
 )
+from tests.support.budgets import limit_search
 from wavetank.core.traces.trace_file import dump_trace, load_trace
 from wavetank.etcd import Compare, Put
 from wavetank.report.terminal import format_brief_counterexample
@@ -76,7 +77,7 @@ def test_a_pass_says_what_it_has_covered():
 
 
 def test_a_search_that_is_cut_short_claims_no_more(monkeypatch):
-    monkeypatch.setattr("wavetank.stateful.searches.schedules.BUDGET", 200)
+    limit_search(monkeypatch, 200)
     summary = summary_of(count_twice, Repaired)
     assert "complete: the only schedule of go with at most 0 interruptions" in summary
     assert re.search(r"sampled: schedules of go: \d+ of \d+ with 1 interruption", summary)
@@ -92,7 +93,7 @@ def order_of_writes(self, keys):
 
 
 def test_a_complete_search_has_every_order_of_the_clients(monkeypatch):
-    monkeypatch.setattr("wavetank.stateful.searches.schedules.BUDGET", 20_000)
+    limit_search(monkeypatch, 20_000)
     orders = []
     summary = summary_of(lambda self: orders.append(order_of_writes(self, "abcd")))
     assert "complete: all 24 schedules of <lambda> with at most 0 interruptions" in summary
@@ -150,7 +151,7 @@ def test_too_many_orders_are_sampled_and_random_runs_try_more():
 
     is_strict = True
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("wavetank.stateful.searches.schedules.BUDGET", 1)
+        limit_search(patch, 1)
         trace = counterexample(machine_of(go), examples=40)
     assert set(interruptions(trace)) == {"turn"}
 
@@ -224,7 +225,7 @@ class Locked(Etcd):
 
 
 def test_a_pause_stops_the_keep_alive_and_ends_while_the_next_holder_works(monkeypatch):
-    monkeypatch.setattr("wavetank.stateful.searches.schedules.BUDGET", 50_000)
+    limit_search(monkeypatch, 50_000)
     trace = counterexample(Locked)
     assert interruptions(trace) == ["pause"]
     cause = brief(trace, "Cause")

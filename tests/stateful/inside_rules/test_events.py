@@ -1,6 +1,5 @@
 """Lost requests, early repairs and other users' operations inside a procedure."""
 
-from random import Random
 
 import pytest
 from hypothesis.stateful import initialize, rule
@@ -8,11 +7,9 @@ from hypothesis.stateful import initialize, rule
 from tests.stateful.apps import counterexample, run_test
 from tests.stateful.inside_rules.reports import section
 from wavetank import ControlPlaneConfig
-from wavetank.core.traces.places import Injection, Interruption, Place, When
 from wavetank.core.traces.trace_file import dump_trace, load_trace
 from wavetank.stateful import FullMachine, procedure
 from wavetank.stateful.calls.rule_places import PlaceList
-from wavetank.stateful.searches.injections import _sample
 
 slow = pytest.mark.slow
 
@@ -181,13 +178,6 @@ def test_a_call_gets_its_own_answer_beside_another_users(whole_search):
             assert self.kubectl.scale("web", 1)
 
     assert "user operations at 3 places" in run_test(Shared)
-
-
-def test_further_kinds_do_not_change_the_sample_of_a_stored_case():
-    places = [Place("kubectl.cordon('n1')", number, When.BEFORE) for number in range(20)]
-    kills = [Injection(each, Interruption.KILL) for each in places]
-    lost = [Injection(each, Interruption.LOST_REQUEST) for each in places]
-    assert list(_sample(Random(1), lost + kills, 3))[:3] == Random(1).sample(kills, 3)
 
 
 @slow

@@ -5,16 +5,18 @@ import re
 import pytest
 
 from tests.stateful.apps import counterexample, run_test, violated_claim
+from tests.support.budgets import limit_search
 from wavetank.stateful import EtcdMachine, RaftMachine, procedure
 from wavetank.stateful.calls.rule_log import RuleLog
-from wavetank.stateful.searches import injections
+from wavetank.stateful.searches.inside_calls.plans import Part
+from wavetank.stateful.searches.inside_calls.player import Player
 
 pytestmark = pytest.mark.slow
 
 
 @pytest.fixture(autouse=True)
-def no_samples_in_random_runs(monkeypatch):
-    monkeypatch.setattr(injections, "SAMPLES_PER_RUN", 0)
+def small_budget(monkeypatch):
+    limit_search(monkeypatch, 8_000)
 
 
 class Etcd(EtcdMachine):
@@ -88,22 +90,22 @@ def test_a_pass_lists_its_pairs_as_sampled():
     assert "sampled: combinations" in run_test(writer(), is_verbose=False, is_brief=True)
 
 
-def test_no_pair_is_even_listed_beyond_the_limits(monkeypatch):
-    monkeypatch.delattr(injections, "_pairs")
+def test_no_pair_is_played_beyond_the_limits():
     assert pairs_in(run_test(writer(3, must_succeed=True, faults={"crash": 1}))) == 0
 
 
-def test_the_runs_with_a_fixed_seed_do_not_repeat_the_pairs(monkeypatch):
+def test_the_summary_counts_each_pair_and_none_is_played_twice(monkeypatch):
     played = []
-    play = injections._play
+    play = Player.play
 
-    def record(machine, script, *injected):
-        played.append(injected)
-        return play(machine, script, *injected)
+    def record(player, plan, **options):
+        played.append(plan)
+        return play(player, plan, **options)
 
-    monkeypatch.setattr(injections, "_play", record)
+    monkeypatch.setattr(Player, "play", record)
     summary = run_test(writer())
-    assert pairs_in(summary) == sum(len(each) == 2 for each in played) > 1
+    assert len({each.key for each in played}) == len(played)
+    assert pairs_in(summary) == sum(each.part is Part.SECOND_FAULTS for each in played) > 1
 
 
 def test_long_runs_get_fewer_pairs():
@@ -111,8 +113,8 @@ def test_long_runs_get_fewer_pairs():
 
 
 def test_the_work_of_libraries_limits_the_pairs(monkeypatch):
-    work = injections.LIBRARY_WORK_IN_PAIRS
+    usual = pairs_in(run_test(writer()))
     monkeypatch.setattr(
-        "wavetank.stateful.calls.rule_run.RuleLog", lambda: RuleLog(library_work=work)
+        "wavetank.stateful.calls.rule_run.RuleLog", lambda: RuleLog(library_work=1_000)
     )
-    assert pairs_in(run_test(writer())) == 1
+    assert 0 < pairs_in(run_test(writer())) < usual / 2

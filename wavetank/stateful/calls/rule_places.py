@@ -49,7 +49,7 @@ if TYPE_CHECKING:
 PLACES_IN_LEASE = 400
 """A longer idle wait for a lease gets at least this many places, and not one in each second.
 
-That is more than a search plays (``MAX_FROM_START``), so its summary says that it has sampled.
+That is more than a default search plays, so its summary says that it has sampled.
 """
 
 LATER_PLACES_IN_LEASE = 32

@@ -57,7 +57,7 @@ class Search:
     repeat: Callable[[MachineTest, Any], SearchFailure | None]
 
 
-BUDGET = 10_000
+BUDGET = 30_000
 """The work for the samples inside calls. A higher ``max_examples`` raises it."""
 
 

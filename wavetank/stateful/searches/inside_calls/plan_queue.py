@@ -19,7 +19,7 @@ from wavetank.core.traces.places import ABSENCE_EVENTS
 from wavetank.search.timelines.inside_rules import kind_of
 from wavetank.stateful.searches.inside_calls.plans import Part, Plan
 
-HEAD_START = 1_000
+HEAD_START = 2_500
 """The work by which simpler plans lead, so that a failure has no needless interruption."""
 
 LEVEL_SHARES = (1.0, 1.0, 0.55, 0.12)

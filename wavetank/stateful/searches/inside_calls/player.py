@@ -25,11 +25,14 @@ from wavetank.stateful.traces.interruptions import shorter_lengths
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine
 
-ETCD_STEPS_PER_CLUSTER_STEP = 8
+RUN_COST = 12
+CALL_COST = 3
+RAFT_STEP_COST = 2
+CACHED_STEP_COST = 0.2
+"""The work of a run, a call, a small step of Raft or etcd, and one from the cache.
 
-RUN_COST = 15
-CALL_COST = 2
-"""The work of a run, and of each call in it, as a number of etcd's small steps."""
+The unit is a small step of a cluster, which takes as long as one unit of ``library_work``.
+"""
 
 
 class Outcome(NamedTuple):
@@ -66,6 +69,7 @@ class Player:
         self._known.make_room()
         script, plays_out = _with_ending(plan)
         steps_before = small_steps_checked()
+        cached_before = self._known.replayed_steps
         failure = rerun_script(plan.call.machine, script, on_start=prepare, plays_out=plays_out)
         steps = small_steps_checked() - steps_before
         count_timeline(instances[0])
@@ -74,9 +78,9 @@ class Player:
         log = next((e.log for e in execution.spans if e.entry == script.entries[-1]), None)
         logs = [each.log for each in execution.spans if each.log is not None]
         work = RUN_COST + sum(CALL_COST * len(each.records) + each.library_work for each in logs)
-        is_cluster = execution.time.raft_schedule is None
-        work += steps * ETCD_STEPS_PER_CLUSTER_STEP if is_cluster else steps
-        return Outcome(failure, log, work / ETCD_STEPS_PER_CLUSTER_STEP)
+        work += steps if execution.time.raft_schedule is None else RAFT_STEP_COST * steps
+        cached = self._known.replayed_steps - cached_before
+        return Outcome(failure, log, work + CACHED_STEP_COST * cached)
 
     def with_shortest_absences(self, plan: Plan, failure: MachineFailure, log: RuleLog) -> Plan:
         """Return the plan with the shortest pause and cut-off that fail alike, or with switches."""

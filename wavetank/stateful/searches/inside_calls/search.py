@@ -38,14 +38,14 @@ from wavetank.stateful.searches.inside_calls.stored_plans import case_of
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine
 
-CORE_WORK = 15_000
+CORE_WORK = 40_000
 """The work for one rule in each part of the core, after which its other plans become samples.
 
 A higher ``max_examples`` raises it. The orders of the clients have only their ``HEAD_START``.
 """
 
-BUDGET_OF_CASE = 150
-BUDGET_OF_FIRST_CASE = 10_000
+BUDGET_OF_CASE = 1_000
+BUDGET_OF_FIRST_CASE = 30_000
 """Without the runner, the work for the samples of a test case, and of one with new clients."""
 
 _BEYOND_CORE = {
