@@ -66,6 +66,7 @@ def add_larger_sets_to_summary(coverage: Coverage, searches: list[LineageSearch]
 def search_margin(client: Client[F], coverage: Coverage) -> TimelineOutcome[F]:
     """Report a failing set that is too large to fail the test. Return one that is not."""
     search = LineageSearch(client.budget.max_disturbances + MARGIN_DISTURBANCES)
+    client.engine.restore_budget()
     player = TimelinePlayer(client, is_counted=False)
     offers = player.guided(search, lambda: search.sets < FIRST_SETS)
     outcome = player.play([Search(_TITLE, offers, SHARE_OF_LARGER_SETS)])

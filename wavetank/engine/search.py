@@ -41,6 +41,7 @@ def _search_singles(client: Client[F], _coverage: Coverage) -> TimelineOutcome[F
 
 
 def _search_all_sizes(client: Client[F], coverage: Coverage) -> TimelineOutcome[F]:
+    client.engine.restore_budget()
     order = SearchOrder(client)
     larger_sets = add_larger_sets(client, order)
     climb = add_climb(client, order)

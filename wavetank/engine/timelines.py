@@ -223,7 +223,10 @@ def play_search(
 ) -> TimelineOutcome[F]:
     """Play the timelines under one set of assumptions, until one fails."""
     player = TimelinePlayer(client, is_counted=is_counted)
-    later = [] if timelines.has_only_singles else player.later_parts(timelines)
+    later = []
+    if not timelines.has_only_singles:
+        client.engine.restore_budget()
+        later = player.later_parts(timelines)
     return player.play([singles_search(player.singles(timelines)), *later])
 
 

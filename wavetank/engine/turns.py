@@ -32,6 +32,9 @@ BUDGET_BESIDE_CORE = 0.3
 the core, and those of its last runs need budget too.
 """
 
+BUDGET_KEPT = 0.1
+"""The part that is kept for the background searches, some of which wait for the others to end."""
+
 PATIENCE = 0.1
 """The part of all work so far for which a search may show nothing new until its price doubles."""
 
@@ -89,13 +92,11 @@ class Search(Generic[F_co]):
 class _Account:
     """What a ``search`` has used, and its ``offer`` if that is known.
 
-    ``sampled`` is the work of its samples, ``charged`` the price of all its runs, and ``stale`` the
-    work since one has shown something new.
+    ``charged`` is the price of its runs, and ``stale`` the work since one has shown anything new.
     """
 
     search: Search[Any]
     offer: Offer[Any] | None = None
-    sampled: float = 0
     charged: float = 0
     stale: float = 0
 
@@ -133,12 +134,12 @@ class Engine:
         self._accounts: dict[Search[Any], _Account] = {}
         self._active: list[_Account] = []
         self._record = _Record()
+        self._sampled = 0.0
 
     def play(self, searches: Sequence[Search[F]]) -> F | None:
         """Return the first failure, or None once none of these searches may play a further run.
 
-        The sequence may grow meanwhile. Another call with it continues after the failure. With
-        other searches, as on a wider slice, the work of these returns to the budget.
+        The sequence may grow meanwhile. Another call with it continues after the failure.
         """
         while (account := self._next_account(searches)) is not None:
             failure: F | None = self._play_offer(account)
@@ -146,10 +147,14 @@ class Engine:
                 return failure
         return None
 
+    def restore_budget(self) -> None:
+        """Give a whole budget to searches that replace the earlier ones, as on a wider slice."""
+        self._sampled = 0
+
     def upcoming(self) -> Iterator[Any]:
         """Yield what workers need for the runs that will probably be played, the next one first."""
         work = self._record.mean_work
-        left = self._budget - self._sampled()
+        left = self._budget - self._sampled
         forecasts = (self._forecast(each, work) for each in self._active)
         for _, is_core, run in merge(*forecasts, key=itemgetter(0)):
             if not is_core:
@@ -170,13 +175,15 @@ class Engine:
     def _next_account(self, searches: Sequence[Search[Any]]) -> _Account | None:
         own = [self._account_of(each) for each in searches]
         self._active = list(dict.fromkeys(map(self._account_of, (*self._background, *searches))))
-        sampled = self._sampled()
-        if any(self._may_play(each, sampled < self._budget) for each in own):
+        budget = self._budget
+        if self._background and searches is not self._background:
+            budget *= 1 - BUDGET_KEPT
+        if any(self._may_play(each, self._sampled < budget) for each in own):
             work = self._record.mean_work
             in_turn = sorted(self._active, key=lambda each: each.turn_after(work))
-            for limit in (BUDGET_BESIDE_CORE * self._budget, self._budget):
+            for limit in (BUDGET_BESIDE_CORE * self._budget, budget):
                 for account in in_turn:
-                    if self._may_play(account, sampled < limit):
+                    if self._may_play(account, self._sampled < limit):
                         return account
         return None if len(own) == len(searches) else self._next_account(searches)
 
@@ -215,7 +222,7 @@ class Engine:
         if offer.is_core:
             account.charged += played.work
         else:
-            account.sampled += played.work
+            self._sampled += played.work
             account.charged += self._price(account, played.work)
         return played.failure
 
@@ -225,11 +232,8 @@ class Engine:
     def _most(self, account: _Account) -> float:
         return account.search.share * self._budget
 
-    def _sampled(self) -> float:
-        return sum(each.sampled for each in self._active)
-
     def _describe(self, search: Search[Any]) -> str:
         runs = format_count(self._record.runs, "run")
         if self._budget > 0:
-            runs += f", {min(self._sampled() / self._budget, 1):.0%} of the budget"
+            runs += f", {min(self._sampled / self._budget, 1):.0%} of the budget"
         return with_brief(f"{runs}; {search.title}", runs)

@@ -27,6 +27,7 @@ from wavetank.stateful.searches.controllers import (
     controller_searches,
     repeat_controller_run,
 )
+from wavetank.stateful.searches.inside_calls import inside_call_searches, repeat_inside_call
 from wavetank.stateful.searches.random_runs import random_run_searches, repeat_random_run
 from wavetank.stateful.searches.scenarios import repeat_scenario, scenario_searches
 from wavetank.stateful.searches.shipped_traces import repeat_shipped_trace, shipped_trace_searches
@@ -62,6 +63,7 @@ RANDOM_RUNS = SearchKind("random runs", random_run_searches, repeat_random_run)
 SEARCHES = (
     SearchKind("controllers", controller_searches, repeat_controller_run),
     TIMELINES,
+    SearchKind("inside calls", inside_call_searches, repeat_inside_call),
     SearchKind("scenarios", scenario_searches, repeat_scenario),
     SearchKind("walk for the built-in invariants", built_in_walk_searches, repeat_built_in_walk),
     SearchKind("shipped traces", shipped_trace_searches, repeat_shipped_trace),
