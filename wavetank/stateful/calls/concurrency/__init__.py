@@ -1,6 +1,6 @@
 """Runs the clients of ``concurrently``.
 
 ``scheduler.py`` runs their tasks, and ``interrupter.py`` chooses turns and interruptions.
-``searches/schedules.py`` searches their schedules, ``traces/races.py`` explains a failure, and
+``searches/inside_calls`` searches their schedules, ``traces/races.py`` explains a failure, and
 ``passes/schedule_summary.py`` says what a pass has covered.
 """

@@ -66,6 +66,7 @@ class _InsideSearch:
         self._player = Player()
         self._random = Random(0)
         self._waiting: deque[Batches] = deque()
+        self._drawn: list[Batches] = []
         self._queues: defaultdict[Part, PlanQueue] = defaultdict(PlanQueue)
         self._spent: Counter[tuple[Part, str]] = Counter()
         self._offered: set[Hashable] = set()
@@ -79,7 +80,7 @@ class _InsideSearch:
 
     def add_random_run(self, machine: ModelMachine[Any]) -> None:
         """Search the new calls of a run that has passed, after the core of the earlier ones."""
-        self._waiting.append(self._starts.of_random_run(machine))
+        self._drawn.append(self._starts.of_random_run(machine))
 
     def drop_plans(self) -> None:
         """Leave the listed plans unplayed."""
@@ -102,9 +103,12 @@ class _InsideSearch:
                 yield offer
 
     def _begin_next_calls(self) -> Offers:
-        totals = self._test.totals if self._postponed else None
-        if totals is not None and (totals.timelines is not None or totals.counts.runs):
+        has_ended_timelines = self._test.random_runs.is_released
+        if self._postponed and has_ended_timelines:
             yield Offer(partial(Played, self._postponed), is_core=True)
+        if self._drawn and has_ended_timelines:  # they decide which calls are left to this search
+            self._waiting += self._drawn
+            self._drawn.clear()
         if not self._waiting:
             yield None
         elif (calls := next(self._waiting[0], None)) is None:
@@ -235,12 +239,12 @@ def failure_after_run(machine: ModelMachine[Any]) -> MachineFailure | None:
     if key not in own.failures:
         own.search = own.search or _InsideSearch(test, 1)
         own.search.drop_plans()
+        test.random_runs.release()
         own.search.add_random_run(machine)
         searched = test.totals.calls.schedules
         procedures = execution.calls.procedures
         has_new_clients = any(log.clients and rule not in searched for rule, log in procedures)
-        engine = Engine[SearchFailure](BUDGET_OF_FIRST_CASE if has_new_clients else BUDGET_OF_CASE)
-        engine.add(*own.search.searches())
-        if failure := engine.play():
+        engine = Engine(BUDGET_OF_FIRST_CASE if has_new_clients else BUDGET_OF_CASE)
+        if failure := engine.play(own.search.searches()):
             own.failures[key] = failure.runs[0].found
     return own.failures.get(key)
