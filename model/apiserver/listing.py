@@ -12,7 +12,7 @@ from collections.abc import Iterable
 from typing import Any
 
 from wavetank.model.api.causes import Cause
-from wavetank.model.api.json_mapping import freeze
+from wavetank.model.api.json_mapping import FrozenJson, freeze
 from wavetank.model.api.kinds import kind_by_name, store_key, store_prefix
 from wavetank.model.apiserver.effects import GetWatchCache, Handler, Subroutine
 from wavetank.model.apiserver.options import EXACT, NOT_OLDER, ListOptions, encode_continue_token
@@ -141,8 +141,8 @@ def handle_typed_list(request: List) -> Handler:
     return Response(obj=result.found, resource_version=result.revision)
 
 
-def render_list(route: Route, found: ListResult, release: Release) -> dict[str, Any]:
-    """Return the list as JSON data."""
+def render_list(route: Route, found: ListResult, release: Release) -> FrozenJson:
+    """Return the list as frozen JSON. An unchanged item is the same object as before."""
     metadata: dict[str, Any] = {"resourceVersion": str(found.revision)}
     if route.row.schema is not None:
         metadata["continue"] = ""
@@ -156,4 +156,5 @@ def render_list(route: Route, found: ListResult, release: Release) -> dict[str, 
         for kv in found.found
     ]
     kind = f"{route.row.kind}List"
-    return {"kind": kind, "apiVersion": version, "metadata": metadata, "items": items}
+    head = freeze({"kind": kind, "apiVersion": version, "metadata": metadata})
+    return head.set("items", tuple(items))

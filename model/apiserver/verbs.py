@@ -231,7 +231,7 @@ def list_objects(call: RoutedRequest) -> Subroutine:
     listing: ListResult = raise_if_error(
         (yield from fetch_list(call.route, parse_list_options(call.query, call.route)))
     )
-    return HttpResponse(200, freeze(render_list(call.route, listing, call.release)))
+    return HttpResponse(200, render_list(call.route, listing, call.release))
 
 
 def create_object(call: RoutedRequest) -> Subroutine:
@@ -490,4 +490,4 @@ def delete_collection(call: RoutedRequest) -> Subroutine:
             if old_grace is None or (old_grace and options.grace is None):
                 new_grace = response.body["metadata"].get("deletionGracePeriodSeconds")
                 options = evolve(options, grace=new_grace)
-    return HttpResponse(200, freeze(render_list(route, listing, call.release)))
+    return HttpResponse(200, render_list(route, listing, call.release))

@@ -16,7 +16,7 @@ _FIRST_ADDRESS = IPv4Address("198.18.0.1")
 
 def known_address(name: str) -> str | None:
     """Return the address of this computer's names, or the address that ``name`` is already."""
-    if name.lower() in ("", "localhost", socket.gethostname().lower()):
+    if name == LOOPBACK or name.lower() in ("", "localhost", socket.gethostname().lower()):
         return LOOPBACK
     try:
         return str(ip_address(name))

@@ -70,11 +70,12 @@ class RaftSchedule:
     @contextmanager
     def skipping_idle_ticks(self) -> Iterator[None]:
         """During the block, leave out the ticks that can change nothing, as a cluster does."""
+        earlier = self._skips_idle_ticks
         self._skips_idle_ticks = True
         try:
             yield
         finally:
-            self._skips_idle_ticks = False
+            self._skips_idle_ticks = earlier
 
     def note_late_lease(self, lease: int) -> None:
         """Record that a lease has begun or was renewed when a part of this second had passed."""

@@ -36,7 +36,7 @@ class RuleLog:
       the call, and whether only its reply was lost.
     - ``has_held_write``: whether one of its writes has timed out, and could still have arrived.
     - ``failure``: the error with which a procedure's own code has failed, in one line.
-    - ``library_work``: an estimate of what its libraries have computed, in etcd's small steps.
+    - ``library_work``: an estimate of its libraries' and servers' work, in a cluster's small steps.
     """
 
     calls: list[str] = field(factory=list)

@@ -226,7 +226,7 @@ class PlaceList:
 
     def _has_changed(self, before: Any, after: Any) -> bool:
         if (raft := self._execution.time.raft_schedule) is not None:
-            return raft.idle_view(before) != raft.idle_view(after)
+            return before is not after and raft.idle_view(before) != raft.idle_view(after)
         old, new = map(control_plane_of, (before, after))
         return control_plane_roles(old) != control_plane_roles(new) or has_cluster_changed(old, new)
 

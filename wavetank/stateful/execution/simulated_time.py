@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
+from contextlib import AbstractContextManager, nullcontext
 from functools import partial
 from math import inf
 from typing import TYPE_CHECKING, Any
@@ -156,7 +157,7 @@ class SimulatedTime:
         """Return how many idle seconds of a lease may pass at once, if nobody reads the time."""
         execution = self._execution
         execution.check_last_action()  # it may read the time
-        if any(map(is_user_declared, execution.run.checker.invariants)):  # they get the timers
+        if self._are_timers_checked:
             return 1
         rule_run = execution.rule_run
         return seconds if rule_run is None else rule_run.injector.limit_jump(seconds)
@@ -203,7 +204,21 @@ class SimulatedTime:
         if seconds and (clients := self._execution.waiting_clients) is not None:
             clients.wait(None, self.after(seconds), is_users=False)
         else:
-            self.step_until(lambda: False, self.after(seconds))
+            with self._without_idle_ticks():
+                self.step_until(lambda: False, self.after(seconds))
+
+    def _without_idle_ticks(self) -> AbstractContextManager[None]:
+        """Spare each of a procedure's polls a second of heartbeats, as in ``concurrently``."""
+        rule_run = self._execution.rule_run
+        is_procedure = rule_run is not None and rule_run.is_procedure
+        if self.raft_schedule is None or not is_procedure or self._are_timers_checked:
+            return nullcontext()
+        return self.raft_schedule.skipping_idle_ticks()
+
+    @property
+    def _are_timers_checked(self) -> bool:
+        """Whether the user has declared invariants, which get the members' timers."""
+        return any(map(is_user_declared, self._execution.run.checker.invariants))
 
     def sleep(self, seconds: float) -> None:
         """Like ``run_for``. In a model without time, only the clock of the user's code moves."""

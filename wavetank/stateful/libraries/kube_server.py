@@ -21,12 +21,14 @@ from wavetank.model.api.json_text import parse_json_object
 from wavetank.model.api.kind_table import KINDS
 from wavetank.model.apiserver.rbac import AccessAttributes
 from wavetank.stateful.calls.concurrency.peers import Peer
+from wavetank.stateful.calls.concurrency.runtime import Runtime
 from wavetank.stateful.clients.kubectl.requests import inform_admission
 from wavetank.stateful.clients.network import SLOW_FAILURE_SECONDS, events_get_through
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.libraries.calls import Calls, Outcome
 from wavetank.stateful.libraries.http_requests import read_request
 from wavetank.stateful.libraries.kube_backend import TIMED_OUT, RunBackend
+from wavetank.stateful.libraries.kube_decoding import RepeatedResponses
 from wavetank.stateful.libraries.kube_texts import (
     attributes_of,
     describe_request,
@@ -61,8 +63,9 @@ The client then polls. Only calls let time pass in its loop, and show that it ne
 class KubeServer:
     """The API server of one run of a procedure."""
 
-    def __init__(self, execution: Execution[Any]) -> None:
+    def __init__(self, execution: Execution[Any], runtime: Runtime) -> None:
         self._execution = execution
+        self._responses = RepeatedResponses(runtime)
         self._dropped = DroppedEvents()
         self._document_reads: Counter[str] = Counter()
 
@@ -72,6 +75,7 @@ class KubeServer:
         calls = Calls(self._execution, peer)
         if (request := read_request(calls)) is None:
             return
+        self._responses.patch_clients()  # the procedure itself may have imported one
         access = attributes_of(request)
         backend = RunBackend(self._execution)
         self._execution.needs_whole_cluster("sends requests with a library")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterator, Sequence
+from functools import lru_cache
 from typing import Any
 
 from wavetank.http_api.handler import IncomingRequest, ServerResponse
@@ -66,6 +67,7 @@ def describe_request(access: AccessAttributes, request: IncomingRequest) -> str:
     return ", ".join((describe_target(access), *parameters, *contents))
 
 
+@lru_cache(64)
 def describe_response(response: ServerResponse, *, is_write: bool) -> str:
     """Return a response's status. That of a read also has what was read."""
     body = parse_json_object(response.content.decode(errors="replace")) or {}

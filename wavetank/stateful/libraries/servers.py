@@ -34,7 +34,7 @@ def start_servers(execution: Execution[Any], runtime: Runtime) -> None:
     if execution.time.raft_schedule is None:
         from wavetank.stateful.libraries.kube_server import KubeServer
 
-        runtime.listen(server_port(), KubeServer(execution).serve)
+        runtime.listen(server_port(), KubeServer(execution, runtime).serve)
     else:
         from wavetank.stateful.libraries.etcd_gateway import serve_gateway
 

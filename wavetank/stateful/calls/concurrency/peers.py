@@ -20,8 +20,8 @@ if TYPE_CHECKING:
 
 _TLS_HANDSHAKE = b"\x16\x03"
 
-BYTES_PER_STEP = 250
-"""The bytes that a server encodes, and a library decodes, in the time of a small step of etcd."""
+BYTES_PER_STEP = 4_000
+"""The bytes that a server sends, and a library parses, in the time of a cluster's small step."""
 
 
 class ClientEnd(BufferedConnection):

@@ -20,8 +20,8 @@ from wavetank.stateful.runtime.callers import is_importing
 if TYPE_CHECKING:
     from wavetank.stateful.calls.concurrency.runtime import Runtime
 
-CERTIFICATES_COST = 250
-"""The work of loading the trusted certificates, as a number of etcd's small steps."""
+CERTIFICATES_COST = 30
+"""The work of loading the trusted certificates, as a number of a cluster's small steps."""
 
 _STARTS_PROCESS = "starts a process, which no schedule controls; call a Python function"
 _WAITS_REALLY = "waits in the kernel, as trio does, which is not simulated; use asyncio or threads"

@@ -57,10 +57,10 @@ STRAY_REQUEST = (
     "self.state there, and create the library's client in the procedure"
 )
 
-CONNECTION_COST = 30
+CONNECTION_COST = 12
 THREAD_COST = 6
 WAIT_COST = 1
-"""A library's typical work for each of these, as a number of etcd's small steps."""
+"""A library's typical work for each of these, as a number of a cluster's small steps."""
 
 
 class Runtime(ExitStack):

@@ -9,8 +9,6 @@ from contextlib import ExitStack, nullcontext
 from contextvars import copy_context
 from enum import Enum
 from functools import partial
-from itertools import takewhile
-from traceback import walk_stack
 from types import AsyncGeneratorType, FrameType, GeneratorType
 from typing import Any
 
@@ -197,8 +195,12 @@ class Task:
 
     def frames(self, caller: FrameType) -> list[FrameType]:
         """Return its frames, from that of its function down to ``caller``."""
-        stack = (frame for frame, _ in walk_stack(caller))
-        return list(takewhile(lambda frame: frame is not self._runner, stack))[::-1]
+        frames = []
+        frame: FrameType | None = caller
+        while frame is not None and frame is not self._runner:  # `walk_stack` computes each line
+            frames.append(frame)
+            frame = frame.f_back
+        return frames[::-1]
 
     def present_frames(self, caller: FrameType) -> list[FrameType]:
         """Return its frames where it is suspended, or down to ``caller`` if it is running."""
