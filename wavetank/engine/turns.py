@@ -222,8 +222,9 @@ class Engine:
         if offer.is_core:
             account.charged += played.work
         else:
-            self._sampled += played.work
-            account.charged += self._price(account, played.work)
+            price = self._price(account, played.work)
+            self._sampled += price
+            account.charged += price
         return played.failure
 
     def _price(self, account: _Account, work: float) -> float:

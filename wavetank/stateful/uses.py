@@ -13,6 +13,8 @@ from attrs import define
 
 from wavetank.model.api.kind_names import kind_name
 from wavetank.model.api.queries import ClusterQueries
+from wavetank.model.cluster.config import KubeConfig, given_objects
+from wavetank.model.controllers.database_operator import DATABASE_OPERATOR
 from wavetank.search.reduction.reads import WatchedState
 
 
@@ -32,6 +34,9 @@ class Use(Flag):
 NO_USE = Use(0)
 ANY_READ = Use.HOSTS | Use.LEASES | Use.PODS
 
+_KINDS_WITHOUT_PODS = ("ConfigMap", "Secret")
+"""No controller of Kubernetes writes these because of a pod."""
+
 _USES_OF_STATE = {
     **dict.fromkeys((*vars(ClusterQueries), "pods", "nodes", "machines"), Use.PODS),
     **dict.fromkeys(("host", "hosts", "host_of", "has_power", "leader", "leaders"), Use.HOSTS),
@@ -39,6 +44,13 @@ _USES_OF_STATE = {
     "clock": NO_USE,
 }
 """By attribute of the state. Any other attribute may read anything."""
+
+
+def may_link_any_objects(config: KubeConfig) -> bool:
+    """Given owners, the example operator and users' requests can each tie an object to a pod."""
+    has_owners = any(each.metadata.owner_references for each in given_objects(config))
+    has_operator = DATABASE_OPERATOR.name in (*config.controllers, *config.extra_controllers)
+    return has_owners or has_operator or bool(config.patches or config.requests)
 
 
 @define
@@ -61,6 +73,7 @@ class Uses:
     unvaried: Use = NO_USE
     is_chosen: bool = False
     is_watching: bool = True
+    _links_objects: bool = True
     _view: _NotedState | None = None
 
     def allows(self, use: Use) -> bool:
@@ -71,6 +84,15 @@ class Uses:
     def note(self, use: Use) -> None:
         """Record what a run uses."""
         self.seen |= use
+
+    def note_kind(self, kind: str) -> None:
+        """Record that a run reads or writes objects of this kind."""
+        if self._links_objects or kind not in _KINDS_WITHOUT_PODS:
+            self.note(Use.PODS)
+
+    def note_cluster(self, config: KubeConfig) -> None:
+        """Record the cluster of the set-up, which decides what can depend on pods."""
+        self._links_objects = may_link_any_objects(config)
 
     def require(self, use: Use) -> None:
         """Record a use that makes every run wrong whose set-up has not allowed for it."""
@@ -138,7 +160,9 @@ class Uses:
 
     def note_query(self, query: str, args: tuple[Any, ...], options: Any) -> None:
         kind = kind_name(args[0] if args else options["kind"])
-        self.note(ANY_READ if kind == "Lease" else Use.PODS)
+        self.note_kind(kind)
+        if kind == "Lease":
+            self.note(ANY_READ)
 
     def note_nodes(self) -> None:
         self.note(Use.PODS)

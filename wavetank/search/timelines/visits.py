@@ -21,6 +21,7 @@ from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.model.cluster.controller_registry import KUBELET_PREFIX
 from wavetank.model.interface import Action
 from wavetank.model.services.proxy import KUBE_PROXY_PREFIX
+from wavetank.search.assumptions.assumptions import LUCKIEST
 from wavetank.search.assumptions.corners import Peer
 from wavetank.search.timelines.disturbances import (
     is_unaffected_by_step,
@@ -243,7 +244,9 @@ class VisitPlayer:
         request = advance_to_point(target, slot.point)
         self._end_prefix(target)
         if (disturbance := visit.disturbance) is None:
-            result.candidates = self._in_order(target, slot, _candidates(target, slot, request))
+            is_varied = visit.timeline.assumptions != LUCKIEST
+            kinds = _candidates(target, slot, request, is_varied=is_varied)
+            result.candidates = self._in_order(target, slot, kinds)
             if not result.candidates:
                 return
             disturbance = result.candidates[0]
@@ -376,12 +379,12 @@ def _shape_of(result: VisitResult) -> Hashable:
 
 
 def _candidates(
-    target: TimelineTarget, slot: Slot, request: Action | None
+    target: TimelineTarget, slot: Slot, request: Action | None, *, is_varied: bool
 ) -> list[list[Disturbance]]:
     """Return the disturbances that are possible in a slot, by kind. ``request`` is next, if any."""
     state = target.run.state
-    if target.is_disturbed and target.checks_only_calls:  # no call would follow it
-        actions = []
+    if slot.is_last and target.checks_only_calls and (target.is_disturbed or is_varied):
+        actions = []  # no call would follow them
     elif slot.point.small_steps is not None:
         actions = request_faults(target.rules, state, getattr(request, "process", ""))
     else:

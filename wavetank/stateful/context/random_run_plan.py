@@ -22,7 +22,7 @@ SHARE_WITH_RULES = 0.75
 MAX_PODS_FOR_ALL_RUNS = 20
 """Pods above which there are fewer random runs of the whole cluster, in proportion."""
 
-LIBRARY_WORK_IN_RANDOM_RUNS = 12_000
+LIBRARY_WORK_IN_RANDOM_RUNS = 4_000
 """By default, the work of client libraries after which there are no further random runs."""
 
 
@@ -105,4 +105,7 @@ def _leaves_calls_to_random_runs(totals: MachineTotals) -> bool:
     if not totals.user_code.calls:
         return False
     has_one_choice = totals.timelines is not None and len(totals.timelines.singles) == 1
-    return not has_one_choice or bool(totals.user_code.sampled or totals.unplayed)
+    are_called_once = all(each.is_procedure for each in totals.facts.rule_options.values())
+    return not (has_one_choice or are_called_once) or bool(
+        totals.user_code.sampled or totals.unplayed
+    )

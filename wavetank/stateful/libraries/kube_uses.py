@@ -14,8 +14,7 @@ from wavetank.model.apiserver.query_selectors import BadSelector, parse_label_se
 from wavetank.model.apiserver.rbac import AccessAttributes
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import given_objects
-from wavetank.model.controllers.database_operator import DATABASE_OPERATOR
-from wavetank.stateful.uses import ANY_READ, NO_USE, Use
+from wavetank.stateful.uses import ANY_READ, NO_USE, Use, may_link_any_objects
 
 _RESOURCES_WITHOUT_PODS = ("", "configmaps", "leases", "secrets")
 """No controller of Kubernetes writes these, or a custom resource, because of a pod."""
@@ -27,20 +26,12 @@ def use_of(plane: ControlPlane, access: AccessAttributes, query: str) -> Use:
     """Return the parts of the cluster that a request with this query string uses."""
     if access.resource == "leases" and access.namespace in _NAMESPACES_OF_BUILT_IN_LEASES:
         return ANY_READ
-    if _may_link_any_objects(plane):
+    if may_link_any_objects(plane.config):
         return Use.PODS
     if access.resource == "pods" and access.verb in ("list", "watch"):
         return NO_USE if _excludes_every_pod(plane, query) else Use.PODS
     is_apart = access.resource in _RESOURCES_WITHOUT_PODS or _is_plain_custom(plane, access)
     return NO_USE if is_apart else Use.PODS
-
-
-def _may_link_any_objects(plane: ControlPlane) -> bool:
-    """Given owners, the example operator and users' requests can each tie an object to a pod."""
-    config = plane.config
-    has_owners = any(each.metadata.owner_references for each in given_objects(config))
-    has_operator = DATABASE_OPERATOR.name in (*config.controllers, *config.extra_controllers)
-    return has_owners or has_operator or bool(config.patches or config.requests)
 
 
 def _is_plain_custom(plane: ControlPlane, access: AccessAttributes) -> bool:

@@ -79,7 +79,7 @@ def assumption_space(
     """Return what a machine's runs may vary, or None if its cluster is not fixed and simulated.
 
     ``startups`` are those of a dump among its manifests, even if the runs do not start from it.
-    A test of a control plane, or of clients that read an address, often depends on no pod.
+    A test of a control plane, or of a procedure, often depends on no pod.
     """
     own = definitions_of(machine)
     cluster = cluster_config(config)
@@ -104,7 +104,8 @@ def assumption_space(
     tests_control_plane = cluster.control_plane or own.control_plane_claims
     if cluster.control_plane and defaults.varies_every_leader():
         leaders = LeaderSpace(cluster.control_plane)
-    elif not is_plain and (tests_control_plane or has_address):
+    elif not is_plain and (tests_control_plane or has_address or own.has_procedure):
+        uses.note_cluster(cluster)
         relevance = Relevance(own, cluster, uses)
         if tests_control_plane:
             leaders = relevance.leader_space(loses_zones=may_lose_zone(options, model, config))

@@ -76,7 +76,8 @@ def rule_call(
 ) -> F:
     """Make the calls of a method injection points. A report names them with the ``prefix``.
 
-    Without ``as_request``, they send nothing that the network could lose.
+    Without ``as_request``, they send nothing that the network could lose. If a client has
+    ``_wavetank_note_call``, that first gets the name of the method.
     """
 
     public_arguments = vars(method).get("public_arguments", tuple)
@@ -87,6 +88,8 @@ def rule_call(
         # A machine has its execution in ``_wavetank``, and a client in ``_execution``.
         execution = vars(self).get("_wavetank") or self._execution
         rule_run = execution.rule_run
+        if note_call := vars(type(self)).get("_wavetank_note_call"):
+            note_call(self, method.__name__)
         try:
             if rule_run is None or not rule_run.is_in_own_code:
                 execution.checks.note_model_read()

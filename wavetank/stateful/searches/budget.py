@@ -19,7 +19,7 @@ STEPS_PER_RULE = 70
 SHARE_WITHOUT_USER_CODE = 0.125
 """The share of that for a machine that checks only the built-in invariants of the model."""
 
-PROCEDURE_BUDGET = 50_000
+PROCEDURE_BUDGET = 110_000
 """The budget of a default test with a procedure, whose core has most of what it tests."""
 
 LEAST_PROCEDURE_SIZE = 0.5

@@ -113,7 +113,8 @@ class SharedSearch:
         if not self._obstacle:
             self._workers = self._start_dask() or self._start_forks(shared)
         if self._workers is not None:
-            self._lookahead, self._shared = Lookahead(self._upcoming, self._workers), shared
+            self._lookahead = Lookahead(self._upcoming, self._workers)
+            self._shared = shared
 
     def _start_dask(self) -> Workers | None:
         if self._address is None:

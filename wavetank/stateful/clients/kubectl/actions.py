@@ -101,6 +101,8 @@ def send_manifests(
     manifests = tuple(as_sent(execution, each) for each in loaded)
     config = execution.plane.config
     objects = tuple(each.obj for each in manifests)
+    for obj in objects:
+        execution.uses.note_kind(obj.kind)
     if any(map(declared_needs, objects)):
         check_annotations(evolve(config, edits=(*config.edits, *objects)), objects)
     for cause in describe_invalid_annotations(objects):

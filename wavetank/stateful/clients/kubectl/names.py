@@ -24,6 +24,7 @@ def resolve_object(
     except in a concurrent client, for which another one may yet create the object.
     """
     if not isinstance(obj, str) and _has_kind_and_name(obj):
+        execution.uses.note_kind(obj.kind)
         return obj.kind, key_of(obj)
     if not isinstance(obj, str) or obj.count("/") != 1:
         raise BadInput(
@@ -38,6 +39,7 @@ def resolve_object(
     kind = built_in_kind_for(resource) or next(custom, None)
     if kind is None:
         raise BadInput(f"{call}: {unknown_kind_error(resource, kinds)}")
+    execution.uses.note_kind(kind)
     known = [*plane.stored_objects(kind), *(each for each in configured if each.kind == kind)]
     keys = {
         key_of(each)
