@@ -15,6 +15,7 @@ from collections.abc import Callable, Hashable, Iterator, Sequence
 from functools import partial
 from heapq import merge
 from itertools import count
+from math import inf
 from operator import itemgetter
 from typing import Any, Generic, Never, TypeVar
 
@@ -79,7 +80,8 @@ class Search(Generic[F_co]):
       has been played or skipped, which may be never for a sample.
     - ``share``: its weight among the searches. It is also the part of the budget at which its
       samples end, so a search of little weight does not take all that the others leave.
-    - ``begins_after``: the work that a search with a share of 1 does before its first turn.
+    - ``begins_after``: the work that a search with a share of 1 does before its first turn. With
+      infinity, it begins when no other search has a run left.
     """
 
     title: str
@@ -181,10 +183,12 @@ class Engine:
         if any(self._may_play(each, self._sampled < budget) for each in own):
             work = self._record.mean_work
             in_turn = sorted(self._active, key=lambda each: each.turn_after(work))
-            for limit in (BUDGET_BESIDE_CORE * self._budget, budget):
-                for account in in_turn:
-                    if self._may_play(account, self._sampled < limit):
-                        return account
+            has_early_budget = self._sampled < BUDGET_BESIDE_CORE * self._budget
+            for account in in_turn:
+                is_last = account.search.begins_after == inf
+                if not is_last and self._may_play(account, has_early_budget):
+                    return account
+            return next(each for each in in_turn if self._may_play(each, self._sampled < budget))
         return None if len(own) == len(searches) else self._next_account(searches)
 
     def _account_of(self, search: Search[Any]) -> _Account:

@@ -59,9 +59,9 @@ def varies_assumptions(test: MachineTest) -> bool:
 
 
 def _measures_of(own: MachineDefinitions, setup: MachineSetup, uses: Uses) -> tuple[Measure, ...]:
-    """Return what shows that a run is near a failure. Pods say nothing about the control plane."""
+    """Return what shows that a run is near a failure. Pods do so only if they matter."""
     cluster = control_plane_of(setup.start.state).config
-    if not own.control_plane_claims or Relevance(own, cluster, uses).has_pods:
+    if Relevance(own, cluster, uses).has_pods:
         return tuple(Measure)
     return (Measure.DEADLINE,) if own.deadlines else ()
 
