@@ -19,6 +19,9 @@ Event: TypeAlias = Action | Interruption
 _STRIDE = 1_000_003
 """A prime, so that steps of this length visit each event of a place once."""
 
+IDLE_RARITY = 4
+"""The samples that hit a node with pods, for each that hits one without."""
+
 FAULT = "fault"
 USER_OPERATION = "user operation"
 
@@ -66,6 +69,7 @@ class InjectionGroup:
     """The ``events`` of one kind and ``tier`` at a ``place``.
 
     Within a tier, lines take turns. The group has its line's ``turn``, and one in each ``period``.
+    If its targets are nodes without pods, it ``is_idle``.
     """
 
     line: LineEvent
@@ -74,6 +78,12 @@ class InjectionGroup:
     tier: Tier
     turn: int
     period: int = 1
+    is_idle: bool = False
+
+    @property
+    def rarity(self) -> int:
+        """How many times more seldom than others it is sampled."""
+        return IDLE_RARITY if self.is_idle else 1
 
     def injection(self, number: int) -> Injection:
         """Return one of them. Each place begins with another event, so a sample has them all."""
@@ -81,7 +91,8 @@ class InjectionGroup:
 
     def priority(self, number: int) -> tuple[int, int]:
         """Return the sort key of that injection."""
-        return self.tier, self.turn + number * self.period
+        turn = self.turn + number * self.period
+        return self.tier, (turn + 1) * self.rarity - 1 if self.tier is Tier.SAMPLE else turn
 
 
 @frozen

@@ -295,7 +295,9 @@ class TimelineSearch:
             slot = Slot(point, rank, is_last=size + 1 == self._max_disturbances)
             for group in places.groups:
                 part = _PARTS_OF_TIERS[group.tier] if is_alone else Part.INSIDE_PAIRS
-                self._queue.add_slot(Task(part, prefix, slot, choices=[call], group=group))
+                task = Task(part, prefix, slot, choices=[call], group=group)
+                task.rarity = group.rarity * (parent.group.rarity if parent.group else 1)
+                self._queue.add_slot(task)
 
         endings = {Part.LATE_WRITES: places.late_writes}
         if places.has_failed_call:  # the repairs begin after that call

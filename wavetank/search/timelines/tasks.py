@@ -65,6 +65,7 @@ class Task:
     - ``cached_steps``: the most small steps of its prefix that count as cached.
     - ``choices``: None until a visit has listed them.
     - ``group``: if given, the only choice is a call, which gets each of these injections.
+    - ``rarity``: how many times more seldom than others its slot is visited.
     - ``calls``: by rule, the further combinations of arguments that its visits have revealed.
     - ``number``: identifies it within its search, and seeds its shuffles. The queue sets it.
     """
@@ -75,6 +76,7 @@ class Task:
     cached_steps: float = inf
     choices: list[Disturbance] | None = None
     group: InjectionGroup | None = None
+    rarity: int = 1
     calls: Counter[str] = field(factory=Counter)
     visits: int = 0
     number: int = 0
@@ -189,4 +191,4 @@ class TaskQueue:
             turn += random.random()
         if slot.due or slot.is_failover:  # it is one visit ahead of the others
             turn -= 1
-        return slot.rank, turn
+        return slot.rank, turn * task.rarity

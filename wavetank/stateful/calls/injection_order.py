@@ -1,7 +1,8 @@
 """Orders the injections of one kind of event on one line, which a loop may pass many times.
 
 One injection stands for the line. Then each role of a target gets one in the first, the last and
-a middle iteration, and in those that are unlike the others. The rest is sampled evenly.
+a middle iteration, and in those that are unlike the others. The rest is sampled evenly, except
+that nodes without pods are hit more seldom.
 
 A helper's line counts once for each line that calls it. In the sample, the lines take turns.
 """
@@ -25,11 +26,15 @@ MAX_PLACES_OF_SHORT_WAIT = 10
 
 
 class Candidates(NamedTuple):
-    """The ``events`` of one kind at a ``place`` in the rule's call with the index ``call``."""
+    """The ``events`` of one kind at a ``place`` in the rule's call with the index ``call``.
+
+    ``idle`` has those that hit a node without pods.
+    """
 
     place: Place
     call: int
     events: tuple[Event, ...]
+    idle: frozenset[Event] = frozenset()
 
 
 def key_injections(
@@ -51,14 +56,16 @@ def grouped(
     line: LineEvent, places: Sequence[Candidates], keys: Sequence[tuple[Place, Event]]
 ) -> Iterator[InjectionGroup]:
     """Yield each of the key injections by itself, and then the other events of each place."""
+    idle = {each.place: each.idle for each in places}
     for turn, (place, event) in enumerate(keys):
-        yield InjectionGroup(line, place, (event,), Tier.ROLE if turn else Tier.LINE, turn)
+        tier = Tier.ROLE if turn else Tier.LINE
+        yield InjectionGroup(line, place, (event,), tier, turn, is_idle=event in idle[place])
     taken = group_pairs(keys)
     spread = sorted(range(len(places)), key=_reversed_bits)
-    for turn, (place, _, events) in enumerate(places[index] for index in spread):
-        left = tuple(e for e in events if e not in taken[place]) if place in taken else events
-        if left:
-            yield InjectionGroup(line, place, left, Tier.SAMPLE, turn, len(places))
+    for turn, (place, _, events, _) in enumerate(places[index] for index in spread):
+        left = (each for each in events if each not in taken.get(place, ()))
+        for is_idle, alike in group_by(left, idle[place].__contains__).items():
+            yield InjectionGroup(line, place, tuple(alike), Tier.SAMPLE, turn, len(places), is_idle)
 
 
 def _reversed_bits(index: int) -> str:

@@ -143,11 +143,15 @@ class PlaceList:
         for place, moment in self._found.items():
             stack = self._log.records[moment.call].stack
             lines = tuple(f"{Path(each.file).name}:{each.number}" for each in stack)
+            pods = control_plane_of(moment.state).objects("Pod") if self._is_cluster else ()
+            busy = {None, *(each.spec.node_name for each in pods)}
             for kind, found in group_by(self._events_at(place), event_name).items():
                 events = tuple(shared.setdefault(each, each) for each in found)
                 name = f"{kind} of {format_seconds(place.pause)} s" if place.pause else kind
                 line = LineEvent(rule, lines, place.call.partition("(")[0], name)
-                yield line, Candidates(place, moment.call, shared.setdefault(events, events))
+                idle = frozenset(each for each in events if getattr(each, "node", None) not in busy)
+                events = shared.setdefault(events, events)
+                yield line, Candidates(place, moment.call, events, shared.setdefault(idle, idle))
 
     def _roles(self, found: Candidates) -> dict[Event, set[Hashable]]:
         """Return the roles of each event. Raft and etcd have so few targets that each is one."""
