@@ -24,18 +24,18 @@ SHARES = {
     Part.SINGLES: 8.0,
     Part.RETRIES: 1.0,
     Part.LINES: 8.0,
-    Part.ROLES: 4.0,
+    Part.ROLES: 2.5,
     Part.OTHER_INJECTIONS: 3.0,
     Part.DELAYS: 1.0,
-    Part.LATE_WRITES: 4.0,
+    Part.LATE_WRITES: 2.5,
     Part.REPAIRS_AFTER_ERRORS: 1.0,
-    Part.OTHER_REPAIRS: 1.5,
+    Part.OTHER_REPAIRS: 2.0,
     Part.TIMINGS_AT_TIMERS: 0.7,
     Part.BUSY_TIMINGS: 0.5,
     Part.MAIN_PAIRS: 2.0,
     Part.PAIRS_AT_TIMERS: 0.5,
     Part.BUSY_PAIRS: 0.7,
-    Part.INSIDE_PAIRS: 2.5,
+    Part.INSIDE_PAIRS: 3.0,
 }
 """The share of each part under the luckiest assumptions."""
 
@@ -44,9 +44,6 @@ OTHER_DURATIONS = 0.04
 
 OTHER_PLACEMENT = 0.15
 """That part under a packed placement, which often arises only in the first of two disturbances."""
-
-OTHER_INJECTIONS = 0.3
-"""That part for the runs with an injection, under all other assumptions together."""
 
 LEADERS_SCALE = 0.5
 """The part of the usual work that the other placements of the leaders get, all together."""
@@ -161,7 +158,7 @@ class TimelinePlayer(Generic[F]):
         if stage is SearchStage.RETRIES:  # a Job has its longest run under other assumptions
             return share / 2
         if stage not in (SearchStage.VARIATIONS, SearchStage.PAIRS):
-            return share * OTHER_INJECTIONS / self._other_assumptions()
+            return share / self._other_assumptions()
         if assumptions.leaders:
             return share * _part_of_leaders(self._client) if stage is SearchStage.PAIRS else 0
         return share * (OTHER_PLACEMENT if assumptions.placement else OTHER_DURATIONS)
@@ -216,9 +213,11 @@ def _describe_progress(timelines: TimelineSearch) -> str:
     return timelines.coverage().describe_progress()
 
 
-def singles_search(offers: Iterator[Offer[TimelineOutcome[F]]]) -> Search[TimelineOutcome[F]]:
+def singles_search(
+    offers: Iterator[Offer[TimelineOutcome[F]]], share: float = SHARES[Part.SINGLES]
+) -> Search[TimelineOutcome[F]]:
     """Return the search that has these single disturbances."""
-    return Search(briefly([STAGE_TITLES[SearchStage.SINGLES]])[0], offers, SHARES[Part.SINGLES])
+    return Search(briefly([STAGE_TITLES[SearchStage.SINGLES]])[0], offers, share)
 
 
 def play_search(
