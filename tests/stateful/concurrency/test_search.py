@@ -139,7 +139,7 @@ def test_equal_clients_swap_only_if_their_results_are_used():
     assert "complete: " in summary_of(discard)
 
 
-def test_too_many_orders_are_sampled_and_random_runs_try_more():
+def test_too_many_orders_are_sampled_and_some_are_random(monkeypatch):
     def go(self):
         order = order_of_writes(self, "abcdefgh")
         assert not is_strict or not order.index("h") < order.index("g") < order.index("f")
@@ -150,9 +150,8 @@ def test_too_many_orders_are_sampled_and_random_runs_try_more():
     assert re.search(r"\d+ of \d+ with 0 interruptions", summary)
 
     is_strict = True
-    with pytest.MonkeyPatch.context() as patch:
-        limit_search(patch, 1)
-        trace = counterexample(machine_of(go), examples=40)
+    limit_search(monkeypatch, 20_000)
+    trace = counterexample(machine_of(go))
     assert set(interruptions(trace)) == {"turn"}
 
 

@@ -1,6 +1,5 @@
 """Lost requests, early repairs and other users' operations inside a procedure."""
 
-
 import pytest
 from hypothesis.stateful import initialize, rule
 

@@ -19,7 +19,7 @@ from wavetank.core.traces.places import ABSENCE_EVENTS
 from wavetank.search.timelines.inside_rules import kind_of
 from wavetank.stateful.searches.inside_calls.plans import Part, Plan
 
-HEAD_START = 2_500
+LEAD_OF_SIMPLER_PLANS = 2_500
 """The work by which simpler plans lead, so that a failure has no needless interruption."""
 
 LEVEL_SHARES = (1.0, 1.0, 0.55, 0.12)
@@ -78,8 +78,9 @@ class PlanQueue:
         kind = _Kind.of(plan)
         is_simple = plan.interruptions + len(plan.events) <= 1
         if kind not in self._due:
-            is_plain = not kind.events and plan.part is not Part.DRAWN_CALLS
-            self._due[kind] = HEAD_START * (kind.interruptions + kind.takes_time) * is_plain
+            is_schedule = not kind.events and plan.part is not Part.DRAWN_CALLS
+            rank = kind.interruptions + kind.takes_time if is_schedule else 0
+            self._due[kind] = rank * LEAD_OF_SIMPLER_PLANS
         group = kind, plan.group, plan.lines, plan.turns, plan.is_shortened, plan.penalty
         self._rounds[group] += 1 if plan.shuffles else 2**plan.turns
         self._added += 1

@@ -16,10 +16,11 @@ from typing import TYPE_CHECKING, Any
 from attrs import define, evolve, field
 from hypothesis import settings
 
-from wavetank.engine.turns import Engine, Offer, Played, Search
+from wavetank.engine.turns import HEAD_START, Engine, Offer, Played, Search
 from wavetank.stateful.calls.rule_log import RuleLog
 from wavetank.stateful.calls.shown_calls import shown_calls
 from wavetank.stateful.context.case_failures import CaseFailure, SearchFailure
+from wavetank.stateful.context.current_test import running
 from wavetank.stateful.context.machine_test import MachineTest
 from wavetank.stateful.execution.scripts import MachineFailure, MachineScript
 from wavetank.stateful.searches.inside_calls.children import (
@@ -28,7 +29,7 @@ from wavetank.stateful.searches.inside_calls.children import (
     next_random_order,
 )
 from wavetank.stateful.searches.inside_calls.counting import count_listed, count_passed
-from wavetank.stateful.searches.inside_calls.plan_queue import HEAD_START, PlanQueue
+from wavetank.stateful.searches.inside_calls.plan_queue import LEAD_OF_SIMPLER_PLANS, PlanQueue
 from wavetank.stateful.searches.inside_calls.plans import Call, Injections, Part, Plan
 from wavetank.stateful.searches.inside_calls.player import Player, replay
 from wavetank.stateful.searches.inside_calls.repeated_calls import require_repeated_call
@@ -41,8 +42,12 @@ if TYPE_CHECKING:
 CORE_WORK = 40_000
 """The work for one rule in each part of the core, after which its other plans become samples.
 
-A higher ``max_examples`` raises it. The orders of the clients have only their ``HEAD_START``.
+A higher ``max_examples`` raises it. The orders of the clients have only their lead over the
+interruptions, since they can be countless.
 """
+
+CORE_SHARE = 3
+"""The core has to finish anyway, and its failures have the fewest injections."""
 
 BUDGET_OF_CASE = 1_000
 BUDGET_OF_FIRST_CASE = 30_000
@@ -88,7 +93,12 @@ class _InsideSearch:
 
     def searches(self) -> list[Search[SearchFailure]]:
         """Return one for each part. None of them ends, since a random run can add plans."""
-        return [Search(part.value, self._offers(part)) for part in Part]
+        return [
+            Search(part.value, self._offers(part), CORE_SHARE)
+            if part in _BEYOND_CORE
+            else Search(part.value, self._offers(part), begins_after=HEAD_START)
+            for part in Part
+        ]
 
     # The offers.
 
@@ -97,7 +107,7 @@ class _InsideSearch:
         while True:
             if part is Part.FEWEST_INTERRUPTIONS and not queue:
                 yield from self._begin_next_calls()
-            elif not queue or self._waits_for_core(part):
+            elif not queue:
                 yield None
             elif offer := self._offer(queue.pop()):
                 yield offer
@@ -116,11 +126,6 @@ class _InsideSearch:
         else:
             self._begin(calls)
 
-    def _waits_for_core(self, part: Part) -> bool:
-        """The core has a head start, so that a failure has few injections."""
-        has_core = any(self._queues[each] for each in _BEYOND_CORE)
-        return has_core and part not in _BEYOND_CORE and self._spent.total() < 2 * HEAD_START
-
     def _offer(self, plan: Plan) -> Offer[SearchFailure] | None:
         if plan.part in _BEYOND_CORE and not self._is_within_core(plan):
             beyond = _BEYOND_CORE[plan.part]
@@ -132,16 +137,17 @@ class _InsideSearch:
             return None
         self._offered.add(plan.key)
         # The small budget of a test case would often end with the run that lists its places.
-        is_core = plan.part in _BEYOND_CORE or not (self._test.has_runner or plan.injections)
+        only_lists = plan.part is Part.DRAWN_CALLS and not plan.injections
+        is_core = plan.part in _BEYOND_CORE or (only_lists and not self._test.has_runner)
         return Offer(partial(self._play, plan), is_core, plan.key)
 
     def _is_within_core(self, plan: Plan) -> bool:
         rule = plan.call.rule
-        is_left_to_timelines = plan.call.injections is Injections.NONE and rule in self._made_rules
-        is_listed = is_left_to_timelines and plan.call.drawn is None and not plan.injections
-        if is_listed and rule not in self._test.totals.calls.schedules:
-            return False  # other arguments will hardly give it clients
-        return self._spent[plan.part, rule] < (HEAD_START if plan.turns else self._core_work)
+        lacks_clients = rule in self._made_rules and rule not in self._test.totals.calls.schedules
+        if lacks_clients and plan.call.injections is Injections.NONE and plan.call.drawn is None:
+            return False  # its other arguments will probably only repeat timelines
+        limit = LEAD_OF_SIMPLER_PLANS if plan.turns else self._core_work
+        return self._spent[plan.part, rule] < limit
 
     def _begin(self, calls: Iterable[Call]) -> None:
         for call in calls:
@@ -155,7 +161,8 @@ class _InsideSearch:
     # Their runs.
 
     def _play(self, plan: Plan) -> Played[SearchFailure]:
-        failure, log, work = self._player.play(plan, lists_places=needs_places(plan))
+        with running(self._counting_test(plan.call)):
+            failure, log, work = self._player.play(plan, lists_places=needs_places(plan))
         self._queues[plan.part].charge(plan, work)
         if plan.part in _BEYOND_CORE:
             self._spent[plan.part, plan.call.rule] += round(work)
@@ -176,6 +183,11 @@ class _InsideSearch:
         elif not plan.injections:
             self._try_as_drawn(plan.call)
         return Played(None, work, shown)
+
+    def _counting_test(self, call: Call) -> MachineTest:
+        """What depends on the seed is counted apart, until the repeatable totals have been copied."""
+        is_copied = self._test.totals.repeatable is not None
+        return self._test if is_copied else call.machine._wavetank_test
 
     def _is_repetition(self, plan: Plan, log: RuleLog) -> bool:
         calls = (each for each in log.records if not each.is_interruption)

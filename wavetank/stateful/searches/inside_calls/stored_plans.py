@@ -5,6 +5,7 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import Any
 
+from wavetank.core.traces.codec import from_json_data, to_json_data
 from wavetank.model.interface import Action, Model
 from wavetank.search.assumptions.assumptions import Assumptions
 from wavetank.search.timelines.timeline import RuleChoice, decode_call, encode_call
@@ -12,6 +13,7 @@ from wavetank.search.walks.corpus import decode_actions, encode_actions
 from wavetank.stateful.context.case_failures import CaseFailure, SearchFailure
 from wavetank.stateful.context.machine_test import MachineTest
 from wavetank.stateful.execution.scripts import MachineScript, RuleInvocation
+from wavetank.stateful.execution.step_runners import UncachedStepRunner
 from wavetank.stateful.searches.inside_calls.plans import Call, Injections, Part, Plan
 from wavetank.stateful.searches.inside_calls.player import replay
 from wavetank.stateful.traces.rule_arguments import (
@@ -22,18 +24,18 @@ from wavetank.stateful.traces.rule_arguments import (
 
 
 def case_of(plan: Plan) -> Any:
-    """Return the data, or None if an argument or the start of the plan has no literal."""
+    """Return the data, or None if an argument has no literal."""
     machine = plan.call.machine
     model = machine._wavetank.run.model
     script = plan.as_script()
-    if script.start is not None and not isinstance(script.start, Assumptions):
+    if isinstance(script.start, UncachedStepRunner):  # real components take its steps
         return None
     entries = [_encode(model, type(machine).__module__, each) for each in script.entries]
     if None in entries:
         return None
     return {
         "entries": entries,
-        "assumptions": None if script.start is None else script.start.words(),
+        "start": _encode_start(plan.call),
         "fair_time": script.fair_time,
         "injections": plan.call.injections.name,
     }
@@ -45,14 +47,28 @@ def repeat_inside_call(test: MachineTest, case: Any) -> SearchFailure | None:
     model = test.setup().start.model
     with suppress(UnusableArguments, LookupError):  # the machine has changed since
         entries = tuple(_decode(test, model, each) for each in case["entries"])
-        words = case["assumptions"]
-        start = None if words is None else Assumptions.from_words(words)
+        start = _decode_start(model, case["start"])
         script = MachineScript(entries, start=start, fair_time=case["fair_time"])
         call = Call(machine, script, None, Injections[case["injections"]])
         plan = Plan(call, Part.DRAWN_CALLS, call.invocation.inside)
         if failure := replay(plan):
             return SearchFailure.of_run(CaseFailure(machine, failure), case)
     return None
+
+
+def _encode_start(call: Call) -> dict[str, Any]:
+    start = call.script.start
+    if start is None:
+        return {}
+    if isinstance(start, Assumptions):
+        return {"assumptions": start.words()}
+    return {"config": to_json_data(call.machine._wavetank.setup.start.config, terse=True)}
+
+
+def _decode_start(model: Model[Any], data: dict[str, Any]) -> Any:
+    if "config" in data:
+        return from_json_data(model.config, data["config"], "the example database", "$")
+    return Assumptions.from_words(data["assumptions"]) if data else None
 
 
 def _encode(model: Model[Any], home: str, entry: Action | RuleInvocation) -> Any:
