@@ -97,7 +97,7 @@ def test_a_complete_search_has_every_order_of_the_clients(monkeypatch):
     orders = []
     summary = summary_of(lambda self: orders.append(order_of_writes(self, "abcd")))
     assert "complete: all 24 schedules of <lambda> with at most 0 interruptions" in summary
-    assert len(set(orders[:24])) == 24
+    assert len(set(orders)) == 24
 
 
 def test_an_order_needs_no_interruption_and_replays():

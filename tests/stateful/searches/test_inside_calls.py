@@ -41,7 +41,7 @@ class Writer(Etcd):
     @procedure(lost_replies=True)
     def write(self):
         self.etcd_client().put("a", "b")
-        self.value("a")
+        self.etcd_client().get("a")
 
 
 def test_the_summary_counts_distinct_runs(played):

@@ -17,12 +17,12 @@ from wavetank.core.algorithms.round_robin import interleave
 from wavetank.core.traces.places import ABSENCE_EVENTS, DELAY_EVENTS, Injection, Interruption, When
 from wavetank.core.variants.restrictions import fault_limits
 from wavetank.model.grouping import group_by
-from wavetank.search.timelines.inside_rules import FAULT, InjectionGroup, Tier, kind_of
+from wavetank.search.timelines.inside_rules import FAULT, InjectionGroup, kind_of
 from wavetank.stateful.calls.concurrency.client_log import Choice, ClientLog
 from wavetank.stateful.calls.rule_log import RuleLog
 from wavetank.stateful.calls.rule_places import PlaceList, event_name
 from wavetank.stateful.passes.schedule_summary import MAX_INTERRUPTIONS
-from wavetank.stateful.searches.inside_calls.plans import Call, Injections, Part, Plan
+from wavetank.stateful.searches.inside_calls.plans import Injections, Part, Plan
 from wavetank.stateful.traces.interruptions import (
     interruptions_at,
     shorter_lengths,
@@ -159,31 +159,28 @@ def next_random_order(plan: Plan, random: Random) -> Plan:
 # Faults, kills, the events of the network, and delays.
 
 
-def _part_for_injections(call: Call, *, is_key: bool) -> Part:
-    if call.injections is Injections.DRAWN:
-        return Part.DRAWN_CALLS
-    is_core = is_key and call.injections is Injections.CORE
-    return Part.KEY_INJECTIONS if is_core else Part.OTHER_INJECTIONS
+_PARTS_FOR_INJECTIONS = {
+    Injections.DRAWN: Part.DRAWN_CALLS,
+    Injections.SAMPLED: Part.OTHER_INJECTIONS,
+    Injections.CORE: Part.KEY_INJECTIONS,
+}
 
 
 def _single_injections(plan: Plan, places: PlaceList, random: Random) -> Iterator[Plan]:
-    """Each lost write is a key injection, since only its run lists where that write can arrive."""
     call = plan.call
     if call.injections is Injections.NONE:
         return
+    part = _PARTS_FOR_INJECTIONS[call.injections]
     if call.injections is Injections.DRAWN:
         for kind in group_by(chain.from_iterable(places.injections()), kind_of).values():
-            yield from _series(plan, Part.DRAWN_CALLS, _shuffled(kind, random))
+            yield from _series(plan, part, _shuffled(kind, random))
         return
     groups = places.groups(call.rule)
     numbered = [(group, number) for group in groups for number in range(len(group.events))]
     for group, number in sorted(numbered, key=lambda each: InjectionGroup.priority(*each)):
-        injection = group.injection(number)
-        loses_write = injection.event is Interruption.LOST_REQUEST and injection.place.second > 0
-        part = _part_for_injections(call, is_key=group.tier is not Tier.SAMPLE or loses_write)
-        yield Plan(call, part, (injection,), group=call, covers=group)
+        yield Plan(call, part, (group.injection(number),), group=call, covers=group)
     for each in places.delays():
-        yield Plan(call, _part_for_injections(call, is_key=True), (each,), group=call)
+        yield Plan(call, part, (each,), group=call)
 
 
 def _late_writes(plan: Plan, places: PlaceList, random: Random) -> Iterator[Plan]:
@@ -191,7 +188,7 @@ def _late_writes(plan: Plan, places: PlaceList, random: Random) -> Iterator[Plan
         part = Part.DRAWN_CALLS if plan.call.schedules is None else Part.COMBINATIONS
         yield from _series(plan, part, _shuffled(places.late_writes(), random))
     elif plan.call.injections is not Injections.NONE:
-        part = _part_for_injections(plan.call, is_key=True)
+        part = _PARTS_FOR_INJECTIONS[plan.call.injections]
         yield from _series(plan, part, places.late_writes())
 
 

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 from attrs import evolve, frozen
 
 from wavetank.core.traces.places import SCHEDULE_EVENTS, Injection, Interruption
-from wavetank.search.timelines.inside_rules import InjectionGroup
+from wavetank.search.timelines.inside_rules import InjectionGroup, Tier
 from wavetank.stateful.calls.concurrency.client_log import Choice
 from wavetank.stateful.execution.scripts import MachineScript, RuleInvocation
 from wavetank.stateful.passes.schedule_summary import ScheduleCoverage
@@ -126,6 +126,18 @@ class Plan:
     def is_rescheduled(self) -> bool:
         """Whether it has a turn or an interruption."""
         return any(each.event in SCHEDULE_EVENTS for each in self.injections)
+
+    @property
+    def is_optional(self) -> bool:
+        """Whether the core has it only while that is cheap, since such plans can be countless.
+
+        A lost write is not, because only its run lists where that write can arrive.
+        """
+        if self.covers is None:
+            return bool(self.turns)
+        injection = self.injections[0]
+        loses_write = injection.event is Interruption.LOST_REQUEST and injection.place.second > 0
+        return self.covers.tier is Tier.SAMPLE and not loses_write
 
     def has(self, event: Interruption) -> bool:
         """Return whether it injects this event."""

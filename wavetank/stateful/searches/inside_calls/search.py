@@ -1,8 +1,9 @@
 """Offers the plans inside a test's calls to the engine, in several parts that take turns.
 
-The *core* has the undisturbed calls, their first orders, each single interruption in the listed
-order, the injections for each line and role, their late writes, and the delays. All other plans
-are samples, which go on until the engine's budget ends. Nothing is drawn from Hypothesis.
+The *core* has the undisturbed calls, each single interruption in the listed order, the injections
+for each line and role, their late writes, and the delays. While they are cheap, it also has the
+other orders and single injections. All other plans are samples, which go on until the engine's
+budget ends. Nothing is drawn from Hypothesis.
 """
 
 from __future__ import annotations
@@ -29,10 +30,9 @@ from wavetank.stateful.searches.inside_calls.children import (
     next_random_order,
 )
 from wavetank.stateful.searches.inside_calls.counting import count_listed, count_passed
-from wavetank.stateful.searches.inside_calls.plan_queue import LEAD_OF_SIMPLER_PLANS, PlanQueue
+from wavetank.stateful.searches.inside_calls.plan_queue import PlanQueue
 from wavetank.stateful.searches.inside_calls.plans import Call, Injections, Part, Plan
 from wavetank.stateful.searches.inside_calls.player import Player, replay
-from wavetank.stateful.searches.inside_calls.repeated_calls import require_repeated_call
 from wavetank.stateful.searches.inside_calls.starts import Batches, Starts, key_of_script
 from wavetank.stateful.searches.inside_calls.stored_plans import case_of
 
@@ -42,9 +42,11 @@ if TYPE_CHECKING:
 CORE_WORK = 40_000
 """The work for one rule in each part of the core, after which its other plans become samples.
 
-A higher ``max_examples`` raises it. The orders of the clients have only their lead over the
-interruptions, since they can be countless.
+A higher ``max_examples`` raises it.
 """
+
+OPTIONAL_SHARE = 0.2
+"""The part of that after which other orders, and other targets and moments, become samples."""
 
 CORE_SHARE = 3
 """The core has to finish anyway, and its failures have the fewest injections."""
@@ -85,6 +87,7 @@ class _InsideSearch:
 
     def add_random_run(self, machine: ModelMachine[Any]) -> None:
         """Search the new calls of a run that has passed, after the core of the earlier ones."""
+        self._starts.require_repeatable(machine, self._made_rules)
         self._drawn.append(self._starts.of_random_run(machine))
 
     def drop_plans(self) -> None:
@@ -146,7 +149,7 @@ class _InsideSearch:
         lacks_clients = rule in self._made_rules and rule not in self._test.totals.calls.schedules
         if lacks_clients and plan.call.injections is Injections.NONE and plan.call.drawn is None:
             return False  # its other arguments will probably only repeat timelines
-        limit = LEAD_OF_SIMPLER_PLANS if plan.turns else self._core_work
+        limit = self._core_work * (OPTIONAL_SHARE if plan.is_optional else 1)
         return self._spent[plan.part, rule] < limit
 
     def _begin(self, calls: Iterable[Call]) -> None:
@@ -181,11 +184,11 @@ class _InsideSearch:
             for child in children(plan, log, self._random, is_repetition=is_repetition):
                 self._add(child)
         elif not plan.injections:
-            self._try_as_drawn(plan.call)
+            self._begin(self._starts.as_drawn(plan.call))
         return Played(None, work, shown)
 
     def _counting_test(self, call: Call) -> MachineTest:
-        """What depends on the seed is counted apart, until the repeatable totals have been copied."""
+        """What depends on the seed is counted apart, until the repeatable totals are copied."""
         is_copied = self._test.totals.repeatable is not None
         return self._test if is_copied else call.machine._wavetank_test
 
@@ -195,11 +198,6 @@ class _InsideSearch:
         is_known = outcome in self._outcomes
         self._outcomes.add(outcome)
         return is_known
-
-    def _try_as_drawn(self, call: Call) -> None:
-        if call.drawn is not None and call.rule not in self._made_rules:
-            require_repeated_call(call.machine, call.drawn, "faults inside rules")
-        self._begin(self._starts.as_drawn(call))
 
     def _failure_of(
         self, plan: Plan, failure: MachineFailure, log: RuleLog | None

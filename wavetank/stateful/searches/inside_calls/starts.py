@@ -6,7 +6,7 @@ The model's own steps are left out of a random run, unless its call needs them.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Hashable, Iterator, Mapping, Sequence
+from collections.abc import Container, Hashable, Iterator, Mapping, Sequence
 from random import Random
 from typing import TYPE_CHECKING, Any
 
@@ -51,6 +51,7 @@ class Starts:
         self._test = test
         self._keys: set[Hashable] = set()
         self._core_calls: Counter[str] = Counter()
+        self._repeatable_rules: set[str] = set()
 
     def in_initial_state(self) -> Batches:
         """Yield the calls of each procedure, and of each rule that no timeline can open."""
@@ -90,6 +91,25 @@ class Starts:
             drawn = Random(str([getattr(each, "rule", each) for each in entries])).choice(unopened)
             yield self._new(machine, _without_last_fault(execution, drawn), drawn=drawn)
 
+    def require_repeatable(self, machine: ModelMachine[Any], made_rules: Container[str]) -> None:
+        """Check that a run's calls recur, once for each rule that the search has yet to call.
+
+        This cannot wait, or Hypothesis would report the next random run as flaky, with no advice.
+        """
+        execution = machine._wavetank
+        knows_opened = self._test.random_runs.is_released or not has_timelines(self._test)
+        unopened = self._unopened_calls(execution) if knows_opened else []
+        for index, span in enumerate(execution.spans):
+            has_clients = span.log is not None and span.log.clients is not None
+            if not (has_clients or index in unopened):
+                continue
+            drawn = _script(execution, [each.entry for each in execution.spans[: index + 1]])
+            rule = last_call_of(drawn).rule
+            if rule not in made_rules and rule not in self._repeatable_rules:
+                search = "schedules" if has_clients else "faults inside rules"
+                require_repeated_call(machine, drawn, search)
+                self._repeatable_rules.add(rule)
+
     def as_drawn(self, call: Call) -> list[Call]:
         """Return a call after all steps of its random run, since it may need one that it lacks."""
         return [] if call.drawn is None else self._new(call.machine, call.drawn, drawn=call.drawn)
@@ -105,7 +125,6 @@ class Starts:
         if call.rule in searched:
             yield self._new(machine, _script(execution, (*earlier, call)), drawn=drawn)
             return
-        require_repeated_call(machine, drawn, "schedules")
         arguments = {name: ArgumentValues([each], False) for name, each in call.arguments.items()}
         counts = ScheduleCounts(omits_built_ins=omits_built_ins(execution))
         schedules = ScheduleCoverage(call.rule, drawn.entries[:-1], arguments, 1, counts)
