@@ -95,7 +95,10 @@ class _InsideSearch:
         self._queues.clear()
 
     def searches(self) -> list[Search[SearchFailure]]:
-        """Return one for each part. None of them ends, since a random run can add plans."""
+        """Return one for each part. None of them ends, since a random run can add plans.
+
+        The core comes first, because it hands plans on to the others when it is asked for an offer.
+        """
         return [
             Search(part.value, self._offers(part), CORE_SHARE)
             if part in _BEYOND_CORE
