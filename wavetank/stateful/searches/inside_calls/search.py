@@ -175,7 +175,9 @@ class _InsideSearch:
         if failure is not None:
             return Played(self._failure_of(plan, failure, log), work)
 
-        shown = frozenset() if log is None else shown_calls(log)
+        # Faults in two seconds of a lease show the same calls, although only one may be harmful.
+        tries_moment = plan.covers is not None and plan.call.injections is Injections.CORE
+        shown = None if tries_moment else shown_calls(log or RuleLog())
         if log is not None and (log.seconds is None or len(log.injected) < len(plan.injections)):
             log = None
         count_passed(self._test.totals.calls, plan, log)
