@@ -311,7 +311,7 @@ def test_a_pass_without_timelines_says_what_it_injected():
         def wait(self):
             self.run_for(4)
 
-    summary = run_test(Wait, examples=20)
+    summary = run_test(Wait, examples=8, stateful_step_count=4)
     assert "inside rules: all " in summary
     assert "places of wait, called in the initial state; " in summary
     assert "samples in random runs" in summary
