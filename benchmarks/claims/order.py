@@ -14,22 +14,25 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
 from claims import SUBJECTS
 from claims.witness import CLAIMS
-from wavetank.engine.timelines import first_failure, new_timeline_search
+from wavetank.engine.lineage import SHARE_OF_TRIPLES
+from wavetank.engine.timelines import TimelinePlayer, new_timeline_search, play_search
+from wavetank.engine.turns import Search
 from wavetank.search.lineage.search import LineageSearch
 from wavetank.stateful.context.current_test import running
 from wavetank.stateful.context.machine_test import MachineTest
 from wavetank.stateful.execution.script_replay import new_machine_of_class
 from wavetank.stateful.searches.timeline_client import MachineClient
 
-LINEAGE_STEPS = 5000
-
 
 def measure(claim, order):
     machine = new_machine_of_class(claim.machine)
     machine._wavetank.clean_up()
     client = MachineClient(machine, claim.machine.TestCase.settings)
-    search = LineageSearch(LINEAGE_STEPS, 3) if order == "lineage" else new_timeline_search(client)
-    outcome = first_failure(client, search, is_counted=True)
+    if order == "lineage":
+        player = TimelinePlayer(client)
+        outcome = player.play([Search(order, player.guided(LineageSearch(3)), SHARE_OF_TRIPLES)])
+    else:
+        outcome = play_search(client, new_timeline_search(client))
     is_refuted = outcome.failure is not None and claim.is_refuted_by(outcome.failure.error)
     steps = machine._wavetank_test.totals.counts.steps
     print(claim.name, "refuted" if is_refuted else "passed", steps, flush=True)

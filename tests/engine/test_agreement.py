@@ -21,7 +21,6 @@ from wavetank import check
 from wavetank.checks.starter_tests import write_test_file
 from wavetank.engine.answers import NO_ZONES, Question
 from wavetank.engine.search_order import SearchOrder
-from wavetank.engine.timelines import play_search
 from wavetank.stateful import KubeMachine, WeakPassWarning, operations_finish
 from wavetank.stateful.context.current_test import running
 from wavetank.stateful.context.machine_test import MachineTest
@@ -75,10 +74,10 @@ def fails(machine, answer):
 
     def search():
         client = MachineClient(new_template_machine(machine), wanted)
-        outcomes = (play_search(client, each) for each in order(client).singles())
-        outcome = next((each for each in outcomes if each.failing_timeline), None)
-        assert outcome is None or outcome.bad_input is None
-        return outcome is not None
+        singles = order(client)
+        outcome = singles.play_singles(singles.singles())
+        assert outcome.bad_input is None
+        return outcome.failure is not None
 
     machine.timeline_jobs = 1
     with running(MachineTest(machine)) as test:

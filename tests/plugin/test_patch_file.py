@@ -115,7 +115,7 @@ def test_fixes_are_merged_and_a_conflict_is_named(run, tmp_path, options):
 
 @pytest.mark.usefixtures("no_questions")
 def test_the_fixes_of_a_machine_and_a_plain_test_are_merged(run, tmp_path, monkeypatch):
-    monkeypatch.setattr("wavetank.stateful.searches.timeline_client.STEPS_PER_RULE", 84_000)
+    monkeypatch.setattr("wavetank.stateful.searches.budget.STEPS_PER_RULE", 84_000)
     output = run("rollout or TestDrain", "-vv", "--junitxml=junit.xml")
     assert "it merges the fixes of 2 tests" in output
     assert "| +++ ./app.yaml" in (tmp_path / "junit.xml").read_text()

@@ -6,8 +6,9 @@ import pytest
 from hypothesis import seed, settings
 
 from wavetank.core.output.brief import briefly
-from wavetank.engine.client import TimelineOutcome
-from wavetank.search.timelines.search import STAGE_SHARES, SearchStage
+from wavetank.engine.timelines import SHARES
+from wavetank.search.timelines.search import SearchStage
+from wavetank.search.timelines.tasks import PARTS_OF_STAGES
 from wavetank.stateful import KubeMachine, runner
 from wavetank.stateful.passes.statistics import pop_totals
 
@@ -94,16 +95,32 @@ def run_test(machine, examples=1, number=0, is_verbose=True, *, is_brief=False, 
 @pytest.fixture
 def whole_search(monkeypatch):
     """The timelines of a test with one random run are not cut short."""
-    monkeypatch.setattr("wavetank.stateful.searches.timeline_client.STEPS_PER_RULE", 84_000)
+    monkeypatch.setattr("wavetank.stateful.searches.budget.STEPS_PER_RULE", 84_000)
+    monkeypatch.setattr("wavetank.stateful.searches.budget.PROCEDURE_BUDGET", 500_000)
+
+
+DEFAULT_SHARES = dict(SHARES)
+
+
+def leave_out(monkeypatch, *stages):
+    """Play no timelines of these stages."""
+    for stage in stages:
+        for part in PARTS_OF_STAGES[stage]:
+            monkeypatch.setitem(SHARES, part, 0)
+
+
+def play_again(monkeypatch, stage):
+    """Undo ``leave_out`` for a stage."""
+    for part in PARTS_OF_STAGES[stage]:
+        monkeypatch.setitem(SHARES, part, DEFAULT_SHARES[part])
 
 
 @contextmanager
 def playing_only_singles():
     """Leave out other timings, pairs and the climb. The singles still run under all assumptions."""
     with pytest.MonkeyPatch.context() as patch:
-        patch.setitem(STAGE_SHARES, SearchStage.VARIATIONS, 0)
-        patch.setitem(STAGE_SHARES, SearchStage.PAIRS, 0)
-        patch.setattr("wavetank.engine.search.climb", lambda *_: TimelineOutcome())
+        leave_out(patch, SearchStage.VARIATIONS, SearchStage.PAIRS)
+        patch.setattr("wavetank.engine.search.add_climb", lambda *_: None)
         yield
 
 
@@ -117,7 +134,7 @@ def only_singles():
 @pytest.fixture
 def no_climb(monkeypatch):
     """For a test that needs the pairs or other timings, but asserts nothing about the climb."""
-    monkeypatch.setattr("wavetank.engine.search.climb", lambda *_: TimelineOutcome())
+    monkeypatch.setattr("wavetank.engine.search.add_climb", lambda *_: None)
 
 
 @pytest.fixture

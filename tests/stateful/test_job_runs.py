@@ -6,14 +6,21 @@ from itertools import accumulate, islice
 import pytest
 from hypothesis.stateful import invariant
 
-from tests.stateful.apps import action_type_names, brief_counterexample, cause_of, node, run_test
+from tests.stateful.apps import (
+    action_type_names,
+    brief_counterexample,
+    cause_of,
+    leave_out,
+    node,
+    run_test,
+)
 from wavetank.core.runs.step_cache import StepCache
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.failures import CrashNode
 from wavetank.model.cluster.users import Cordon
 from wavetank.search.timelines.injection_points import InjectionPriority
 from wavetank.search.timelines.playback import apply_disturbance, settle_steps
-from wavetank.search.timelines.search import STAGE_SHARES, SearchStage
+from wavetank.search.timelines.search import SearchStage
 from wavetank.search.timelines.target import TimelineTarget
 from wavetank.search.timelines.timeline import Timeline
 from wavetank.search.timelines.visits import Visit, VisitPlayer
@@ -70,8 +77,7 @@ def never_failing(base, **options):
 @pytest.fixture(autouse=True)
 def no_later_stages(monkeypatch, whole_search):
     """Other timings and pairs cannot find these failures by luck."""
-    monkeypatch.setitem(STAGE_SHARES, SearchStage.VARIATIONS, 0)
-    monkeypatch.setitem(STAGE_SHARES, SearchStage.PAIRS, 0)
+    leave_out(monkeypatch, SearchStage.VARIATIONS, SearchStage.PAIRS)
     monkeypatch.setattr(
         "wavetank.stateful.explanation.margins.failure_thresholds", lambda *_, **__: []
     )
@@ -147,7 +153,7 @@ def test_a_disturbed_timeline_ends_after_two_equal_periods(app):
 def test_later_periods_of_the_undisturbed_run_offer_only_its_last_place(app):
     target = new_target(app(*NODES, cron_job()))
     first_action = len(target.run.actions)
-    player = VisitPlayer(Visit((0, 0), SearchStage.SINGLES, Timeline()), StepCache())
+    player = VisitPlayer(Visit((0, 0, 0), SearchStage.SINGLES, Timeline()), StepCache())
     player.play(target)
     waits = (getattr(each, "seconds", 0) for each in target.run.actions[first_action:])
     clocks = list(accumulate(waits, initial=0))

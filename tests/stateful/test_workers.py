@@ -41,7 +41,7 @@ from wavetank.stateful.workers.forks import why_not_fork
 def accepted(monkeypatch):
     """Workers start after the first timeline. The list gets each one that they have passed."""
     monkeypatch.setattr("wavetank.stateful.searches.parallel_timelines.SECONDS_BEFORE_WORKERS", 0)
-    monkeypatch.setattr("wavetank.stateful.searches.timeline_client.STEPS_PER_RULE", 500)
+    monkeypatch.setattr("wavetank.stateful.searches.budget.STEPS_PER_RULE", 500)
     # Earlier tests may have left idle threads.
     monkeypatch.setattr("wavetank.stateful.workers.forks.why_not_fork", lambda: "")
     timelines, accept = [], TimelineSearch.accept

@@ -79,6 +79,7 @@ class SearchBudget:
     - ``reads_only_etcd``: whether its claims and options allow the slice for claims about etcd.
     - ``tests_only_controllers``: whether they allow the slice for the user's controllers.
     - ``has_procedure``: whether the injections are what the test is about, and so have a core.
+    - ``weight_outside_calls``: the factor for the shares of other timings, pairs and the climb.
     """
 
     steps: int
@@ -92,6 +93,7 @@ class SearchBudget:
     reads_only_etcd: bool = False
     tests_only_controllers: bool = False
     has_procedure: bool = False
+    weight_outside_calls: float = 1
 
 
 class Client(Protocol[F_co]):

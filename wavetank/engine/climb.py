@@ -22,7 +22,7 @@ FIRST_STEPS = 0.05
 def add_climb(client: Client[Any], order: SearchOrder[Any]) -> ClimbSearch | None:
     """Let a climb take turns with the timelines, if the claims have a measure."""
     budget = client.budget
-    if not budget.measures or order.space is None:
+    if not (budget.measures and budget.weight_outside_calls) or order.space is None:
         return None
 
     def start_cost(assumptions: Assumptions) -> int | None:
@@ -33,7 +33,8 @@ def add_climb(client: Client[Any], order: SearchOrder[Any]) -> ClimbSearch | Non
         first_steps, order.space, budget.measures, budget.max_disturbances, start_cost
     )
     title = "varying the runs with the least margin"
-    order.searches.append(Search(title, order.player.guided(climb), CLIMB_SHARE, HEAD_START))
+    share = CLIMB_SHARE * budget.weight_outside_calls
+    order.searches.append(Search(title, order.player.guided(climb), share, HEAD_START))
     return climb
 
 

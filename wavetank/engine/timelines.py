@@ -153,6 +153,8 @@ class TimelinePlayer(Generic[F]):
     def _share_of(self, part: Part, assumptions: Assumptions) -> float:
         share = SHARES[part]
         stage = STAGE_OF_PART[part]
+        if stage in (SearchStage.VARIATIONS, SearchStage.PAIRS, SearchStage.INSIDE_PAIRS):
+            share *= self._client.budget.weight_outside_calls
         if assumptions == LUCKIEST:
             return share
         if stage is SearchStage.RETRIES:  # a Job has its longest run under other assumptions

@@ -221,7 +221,7 @@ def test_a_pass_counts_the_placements():
 
 @pytest.mark.slow
 def test_a_placement_from_which_nothing_was_played_is_not_sampled(monkeypatch):
-    monkeypatch.setattr("wavetank.stateful.searches.timeline_client.STEPS_PER_RULE", 1)
+    monkeypatch.setattr("wavetank.stateful.searches.budget.STEPS_PER_RULE", 1)
     machine = rebooting(list("abc"), reconciles=controllers_reconcile(within=30))
     lines = run_test(machine).splitlines()
     (about_leaders,) = (each for each in lines if "distinct placements" in each)

@@ -93,7 +93,7 @@ def cron_job():
 @pytest.mark.slow
 def test_a_job_that_hangs(monkeypatch):
     # Each timeline simulates 21 minutes.
-    monkeypatch.setattr("wavetank.stateful.searches.timeline_client.STEPS_PER_RULE", 8_000)
+    monkeypatch.setattr("wavetank.stateful.searches.budget.STEPS_PER_RULE", 8_000)
     tested = machine(
         schedule_goes_on, cron_job(), behaviours={"sync:v1": Behaviour(ends_after=86_400)}
     )

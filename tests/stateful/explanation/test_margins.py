@@ -8,6 +8,7 @@ from tests.docs.output import assert_documented
 from tests.stateful.apps import (
     counterexample,
     deployment,
+    leave_out,
     node,
     playing_only_singles,
     run_test,
@@ -15,7 +16,7 @@ from tests.stateful.apps import (
 )
 from tests.stateful.test_assumptions import PROBE, one_pod, released, web
 from wavetank.report.terminal import brief_trace, format_explanation
-from wavetank.search.timelines.search import STAGE_SHARES, SearchStage
+from wavetank.search.timelines.search import SearchStage
 from wavetank.stateful import requests_succeed, within_seconds
 
 pytestmark = pytest.mark.usefixtures("whole_search")
@@ -128,8 +129,7 @@ def test_a_margin_does_not_hold_if_another_corner_fails_below_it(app):
 
 @pytest.mark.slow
 def test_a_failure_that_only_the_climb_finds_gets_no_confirmed_margin(app, monkeypatch):
-    monkeypatch.setitem(STAGE_SHARES, SearchStage.VARIATIONS, 0)
-    monkeypatch.setitem(STAGE_SHARES, SearchStage.PAIRS, 0)
+    leave_out(monkeypatch, SearchStage.VARIATIONS, SearchStage.PAIRS)
 
     class Twice(app(deployment(replicas=1))):
         user_operations = ["delete_pod"]

@@ -1,16 +1,14 @@
 import pytest
 
-from tests.stateful.apps import deployment
-from wavetank.engine.client import TimelineOutcome
-from wavetank.search.timelines.search import STAGE_SHARES, SearchStage
+from tests.stateful.apps import deployment, leave_out
+from wavetank.search.timelines.search import SearchStage
 
 
 @pytest.fixture
 def base(app, whole_search, monkeypatch):
     """Three replicas on three nodes. The search has only single disturbances and injections."""
-    monkeypatch.setitem(STAGE_SHARES, SearchStage.VARIATIONS, 0)
-    monkeypatch.setitem(STAGE_SHARES, SearchStage.PAIRS, 0)
-    monkeypatch.setattr("wavetank.engine.search.climb", lambda *_: TimelineOutcome())
+    leave_out(monkeypatch, SearchStage.VARIATIONS, SearchStage.PAIRS)
+    monkeypatch.setattr("wavetank.engine.search.add_climb", lambda *_: None)
 
     class Base(app(deployment(replicas=3))):
         vary = ()

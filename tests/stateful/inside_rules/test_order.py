@@ -28,7 +28,7 @@ NODES = [f"n{number}" for number in range(1, 10)]
 def only_keys(monkeypatch, no_margins):
     """No steps are left for a sample, or for faults outside the procedure."""
     monkeypatch.setattr("wavetank.stateful.searches.timeline_client.INSIDE_PROCEDURE_SHARE", 0)
-    monkeypatch.setattr("wavetank.stateful.searches.timeline_client.STEPS_PER_RULE", 200)
+    monkeypatch.setattr("wavetank.stateful.searches.budget.STEPS_PER_RULE", 200)
 
 
 @pytest.fixture

@@ -5,9 +5,9 @@ from hypothesis import strategies as st
 from hypothesis.errors import InvalidDefinition
 from hypothesis.stateful import initialize, invariant, precondition, rule
 
-from tests.stateful.apps import counterexample, run_test
+from tests.stateful.apps import counterexample, play_again, run_test
 from tests.stateful.inside_rules.reports import line_of, section
-from wavetank.search.timelines.search import STAGE_SHARES, SearchStage
+from wavetank.search.timelines.search import SearchStage
 from wavetank.stateful import (
     EtcdMachine,
     RaftMachine,
@@ -95,7 +95,7 @@ def test_a_pass_counts_its_places(shrinking):
 
 
 def test_a_rule_that_needs_an_earlier_rule_gets_faults(shrinking, monkeypatch):
-    monkeypatch.setitem(STAGE_SHARES, SearchStage.PAIRS, 1)
+    play_again(monkeypatch, SearchStage.PAIRS)
 
     class Shop(shrinking):
         max_disturbances = 3

@@ -5,12 +5,12 @@ import json
 import pytest
 from hypothesis.stateful import invariant, rule
 
-from tests.stateful.apps import counterexample
+from tests.stateful.apps import counterexample, play_again
 from wavetank.core.errors import BadInput
 from wavetank.core.output.brief import briefly
 from wavetank.core.traces.trace_file import dump_trace, load_trace
 from wavetank.report.terminal import format_counterexample
-from wavetank.search.timelines.search import STAGE_SHARES, SearchStage
+from wavetank.search.timelines.search import SearchStage
 from wavetank.stateful import atomic, procedure, within_seconds
 
 pytestmark = pytest.mark.slow
@@ -85,7 +85,7 @@ def test_a_procedure_that_is_still_unsafe_fails_at_another_place(shop, method, e
 
 def test_a_fault_between_rules_is_tried_inside_them(shop, monkeypatch):
     """At first, the procedure leaves one replica. After the edit, it has one only in its wait."""
-    monkeypatch.setitem(STAGE_SHARES, SearchStage.PAIRS, 2.0)
+    play_again(monkeypatch, SearchStage.PAIRS)
 
     class Lasting(shop):
         @atomic

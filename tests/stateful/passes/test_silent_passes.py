@@ -178,7 +178,7 @@ def test_rules_that_change_nothing_or_never_apply_fail(app):
 
 @pytest.mark.slow
 def test_a_pass_summarizes_what_was_tried(app, monkeypatch):
-    monkeypatch.setattr("wavetank.stateful.searches.timeline_client.STEPS_PER_RULE", 12_000)
+    monkeypatch.setattr("wavetank.stateful.searches.budget.STEPS_PER_RULE", 12_000)
 
     @sometimes("kube")
     def web_is_down(cluster):

@@ -90,7 +90,7 @@ def test_a_higher_step_limit_does_not_lengthen_a_climb_that_nears_no_deadline(ap
     monkeypatch.setattr(climb, "MAX_BASE_STEPS", 300)
 
     def summary(steps):
-        monkeypatch.setattr("wavetank.stateful.searches.timeline_client.STEPS_PER_RULE", steps)
+        monkeypatch.setattr("wavetank.stateful.searches.budget.STEPS_PER_RULE", steps)
         options = {"user_operations": ["delete_pod"], "max_user_operations": 3}
         return run_test(serving(app(deployment()), 0, 60, **options))
 

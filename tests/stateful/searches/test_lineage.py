@@ -99,6 +99,6 @@ def test_the_smallest_set_that_removes_all_support_is_proposed_once():
     ],
 )
 def test_the_summary_says_up_to_only_if_sizes_can_differ(sets, largest, text):
-    search = LineageSearch(100, 3)
+    search = LineageSearch(3)
     search.sets, search.largest = sets, largest
     assert _describe(search).startswith(text)

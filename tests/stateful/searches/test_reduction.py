@@ -11,13 +11,14 @@ from tests.stateful.apps import (
     brief_counterexample,
     counterexample,
     deployment,
+    leave_out,
     run_test,
 )
 from wavetank.engine.slices import ReducedSetups, Reduction, Scope
 from wavetank.search.assumptions.assumptions import LUCKIEST
 from wavetank.search.reduction.contention import Contention, Room
 from wavetank.search.reduction.reads import ClaimReads, OutsideSlice, ReadWatcher
-from wavetank.search.timelines.search import STAGE_SHARES, SearchStage
+from wavetank.search.timelines.search import SearchStage
 from wavetank.stateful import WeakPassWarning, operations_finish, requests_succeed, within_seconds
 from wavetank.stateful.options.setup import load_machine_setup
 
@@ -556,7 +557,7 @@ def test_pair_at_a_later_time_is_moved_to_a_contended_cluster(app, monkeypatch):
     def has_both(self):
         assert len(self.state.serving_pods("web")) == 2
 
-    monkeypatch.setitem(STAGE_SHARES, SearchStage.VARIATIONS, 0)
+    leave_out(monkeypatch, SearchStage.VARIATIONS)
     idle = [workload(f"idle{n}", 3) for n in range(3)]
     base = app(*nodes(4), workload("web", 2), *idle)
     monkeypatch.setattr(reduction, "play_search", lambda *_: pytest.fail("searched again"))

@@ -9,11 +9,11 @@ from hypothesis import strategies as st
 from hypothesis.database import InMemoryExampleDatabase
 from hypothesis.stateful import invariant, rule, run_state_machine_as_test
 
-from tests.stateful.apps import deployment
+from tests.stateful.apps import deployment, play_again
 from tests.stateful.searches.test_walks import PRE_VOTE_IS_RECORDED
 from wavetank.core.defects.source_edit import apply_edits
 from wavetank.core.secrets.secret_texts import HIDDEN_IN_TRACES
-from wavetank.search.timelines.search import STAGE_SHARES, SearchStage
+from wavetank.search.timelines.search import SearchStage
 from wavetank.stateful import EtcdMachine, KubeMachine, RaftMachine, procedure, runner
 from wavetank.stateful.passes.statistics import pop_totals
 from wavetank.stateful.searches import searches
@@ -234,7 +234,7 @@ def test_a_failure_under_other_options_is_not_reported(app, database):
             assert self.calls < 2
 
     with pytest.MonkeyPatch.context() as patch:
-        patch.setitem(STAGE_SHARES, SearchStage.PAIRS, 1)
+        play_again(patch, SearchStage.PAIRS)
         fails(Twice, database)
     Twice.max_disturbances = 1
     run(Twice, database)

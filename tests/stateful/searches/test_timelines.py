@@ -118,7 +118,7 @@ def test_a_rule_is_called_just_before_a_timer(app):
 
 @pytest.mark.slow
 def test_a_short_crash_is_aimed_at_the_process_whose_timer_is_due(app, monkeypatch):
-    monkeypatch.setattr("wavetank.stateful.searches.timeline_client.STEPS_PER_RULE", 8000)
+    monkeypatch.setattr("wavetank.stateful.searches.budget.STEPS_PER_RULE", 8000)
 
     class Reports(app(CRON_JOB)):
         faults = {"crash_process": 1}
@@ -239,7 +239,7 @@ def test_a_pass_counts_the_timelines(app):
 
 @pytest.mark.slow
 def test_truncated_search_is_reported_in_the_summary(app, monkeypatch):
-    monkeypatch.setattr("wavetank.stateful.searches.timeline_client.STEPS_PER_RULE", 480)
+    monkeypatch.setattr("wavetank.stateful.searches.budget.STEPS_PER_RULE", 480)
 
     class Hurried(app(deployment())):
         faults = {"crash_process": 1}

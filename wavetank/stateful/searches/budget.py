@@ -20,10 +20,13 @@ SHARE_WITHOUT_USER_CODE = 0.125
 """The share of that for a machine that checks only the built-in invariants of the model."""
 
 PROCEDURE_BUDGET = 110_000
-"""The budget of a default test with a procedure, whose core has most of what it tests."""
+"""The budget of a default test of a cluster with a procedure."""
 
-LEAST_PROCEDURE_SIZE = 0.5
-"""The part of that budget below which it never falls. Few random runs make no procedure shorter."""
+CALLS_BUDGET = 40_000
+"""That of a default test of Raft or etcd, whose only samples are inside calls."""
+
+LEAST_SIZE = 0.5
+"""The part of those two below which they never fall. Few random runs make no call shorter."""
 
 GROWTH = 1.5
 """The exponent with which the budget grows beyond the default. A test that is given more time has
@@ -39,16 +42,29 @@ def steps_of(test: MachineTest, wanted: settings) -> int:
     return int(share * STEPS_PER_RULE * wanted.max_examples * wanted.stateful_step_count)
 
 
+def weight_outside_calls(test: MachineTest, wanted: settings) -> float:
+    """Return that field of ``SearchBudget``. Only a procedure's calls have a least budget."""
+    return min(SAMPLE_STEPS * steps_of(test, wanted) / max(_linear_budget(test, wanted), 1), 1)
+
+
 def new_engine(
     test: MachineTest, wanted: settings, background: Sequence[Search[Never]] = ()
 ) -> Engine:
     """Return an engine with the test's budget."""
-    options = test.options
-    default_size = options.default_examples * options.default_rules
-    size = wanted.max_examples * wanted.stateful_step_count / default_size
-    if test.definitions.has_procedure or test.definitions.kind is not MachineKind.CLUSTER:
-        budget = PROCEDURE_BUDGET * max(size, LEAST_PROCEDURE_SIZE)
-    else:
-        budget = SAMPLE_STEPS * steps_of(test, wanted)
-    excess = max(size, 1)
-    return Engine(budget * excess ** (GROWTH - 1), background, patience=excess)
+    excess = max(_size_of(test, wanted), 1)
+    budget = _linear_budget(test, wanted) * excess ** (GROWTH - 1)
+    return Engine(budget, background, patience=excess)
+
+
+def _linear_budget(test: MachineTest, wanted: settings) -> float:
+    if test.definitions.kind is not MachineKind.CLUSTER:
+        return CALLS_BUDGET * max(_size_of(test, wanted), LEAST_SIZE)
+    if test.definitions.has_procedure:
+        return PROCEDURE_BUDGET * max(_size_of(test, wanted), LEAST_SIZE)
+    return SAMPLE_STEPS * steps_of(test, wanted)
+
+
+def _size_of(test: MachineTest, wanted: settings) -> float:
+    """Return how many times as many rules as by default the settings allow."""
+    default = test.options.default_examples * test.options.default_rules
+    return wanted.max_examples * wanted.stateful_step_count / default

@@ -33,7 +33,7 @@ from wavetank.stateful.options.machine_options import MachineOptions
 from wavetank.stateful.options.machine_setup import MachineSetup
 from wavetank.stateful.options.relevance import Relevance
 from wavetank.stateful.passes.statistics import totals_of_run
-from wavetank.stateful.searches.budget import new_engine, steps_of
+from wavetank.stateful.searches.budget import new_engine, steps_of, weight_outside_calls
 from wavetank.stateful.searches.parallel_timelines import SharedSearch
 from wavetank.stateful.searches.timeline_instances import play_on_new_instance
 from wavetank.stateful.user_code.user_source import is_library_class
@@ -118,6 +118,7 @@ def _budget_of(machine: ModelMachine[Any], wanted: settings) -> SearchBudget:
         reads_only_etcd=_reads_only_etcd(own, options, setup, test.uses),
         tests_only_controllers=_tests_only_controllers(own, options, setup),
         has_procedure=own.has_procedure,
+        weight_outside_calls=weight_outside_calls(test, wanted),
     )
 
 
