@@ -32,6 +32,7 @@ from wavetank.model.apiserver.http import (
 from wavetank.model.apiserver.release import RELEASES, Release
 from wavetank.model.apiserver.rendering import HttpResponse, failure_response
 from wavetank.model.apiserver.requests import Response
+from wavetank.model.apiserver.transaction import IdGenerator
 from wavetank.model.apiserver.watch_cache import WatchCache
 from wavetank.model.apiserver.watching import (
     Watch,
@@ -48,8 +49,10 @@ from wavetank.model.cluster.commit import commit_store_write
 from wavetank.model.cluster.processes import with_process
 from wavetank.model.cluster.request_handling import SERVER_DOWN_RESPONSE
 from wavetank.model.cluster.webhook_trials import find_next_webhook_call
+from wavetank.model.etcd.mvcc import Store
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
+from wavetank.model.identity_cache import memoize_recent_calls
 from wavetank.model.interface import Action, Observation, Rule, Transition
 from wavetank.model.program import Program, program, start_program
 from wavetank.model.semantic_types import Revision
@@ -303,6 +306,9 @@ def _handle_client_request(
         forbidden = run_to_completion(plane.store, cache, authorizing)[2]
         watch = forbidden or open_watch(request, cache, emulated_release(plane), admission)
         return _register_watch(plane, action, watch)
+    if request.method == "GET" and plane.etcd is None:
+        answer = _read(action, plane.store, cache, plane.mint, emulated_release(plane), admission)
+        return Transition(plane, (Responded(request, FAULT_RESPONSES.get(action.fault, answer)),))
     progress = HandlerProgress(
         start_program(serve_http, request, plane.clock, emulated_release(plane), admission),
         plane.mint,
@@ -315,6 +321,21 @@ def _handle_client_request(
         plane = evolve(plane, mint=id_generator)
     delivered = FAULT_RESPONSES.get(action.fault, response)
     return Transition(plane, (*observations, Responded(request, delivered)))
+
+
+@memoize_recent_calls(16)
+def _read(
+    action: Call,
+    store: Store,
+    cache: WatchCache,
+    mint: IdGenerator,
+    release: Release,
+    admission: Admission,
+) -> HttpResponse:
+    """Return the response to a GET. Only writes use the clock, so a poll can reuse the response."""
+    handler = start_program(serve_http, action.request, 0, release, admission)
+    response: HttpResponse = run_to_completion(store, cache, HandlerProgress(handler, mint))[2]
+    return response
 
 
 @program

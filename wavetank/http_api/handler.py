@@ -45,7 +45,7 @@ from wavetank.model.apiserver.watching import WatchEvent
 from wavetank.model.cluster.clients import Call
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.identity_cache import IdentityKey
+from wavetank.model.identity_cache import IdentityKey, memoize_recent_calls
 
 METHODS = ("GET", "HEAD", "POST", "PUT", "PATCH", "DELETE")
 HEALTH_PATHS = ("/healthz", "/livez", "/readyz")
@@ -148,6 +148,7 @@ def _dump_json(data: Any) -> bytes:
     return json.dumps(data, separators=(",", ":"), ensure_ascii=False).encode()
 
 
+@memoize_recent_calls(16)
 def from_model_response(response: HttpResponse) -> ServerResponse:
     """Convert the model's response to an :class:`ServerResponse` without changing its format."""
     body = b"" if response.body is None else encode_body(response.body)

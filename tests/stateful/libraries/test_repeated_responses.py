@@ -11,7 +11,10 @@ import pytest
 
 from tests.stateful.concurrency.machines import machine_of, once
 from tests.stateful.libraries.machines import Etcd, Kube
+from wavetank.core.runs import fair_schedule
 from wavetank.http_api import handler, wire
+from wavetank.model.apiserver import verbs
+from wavetank.stateful.calls.concurrency import scheduler
 
 pytestmark = pytest.mark.slow
 
@@ -162,6 +165,51 @@ def test_the_server_parses_a_repeated_request_and_encodes_an_unchanged_item_once
         assert [each["kind"] for each in encoded] == ["PodList"]
 
     once(go, Kube)
+
+
+def test_the_server_lists_again_only_after_a_write(monkeypatch):
+    listed = counted(monkeypatch, verbs, "render_list")
+
+    def go(self):
+        versions = set()
+        for _ in range(POLLS):
+            versions.add(self.send("GET", f"{PODS}?limit=77")[1]["metadata"]["resourceVersion"])
+            time.sleep(2)
+        return versions
+
+    assert 1 < len(once(go, Kube)) == listed.total() < POLLS
+
+
+def test_the_requests_of_a_procedure_without_clients_read_no_variables(monkeypatch):
+    read = counted(monkeypatch, scheduler, "counters_in")
+
+    def go(self):
+        for _ in range(3):
+            self.send("GET", PODS)
+
+    once(go, Kube)
+    assert not read
+
+
+@pytest.mark.parametrize("seconds", [2, 3, 5])
+def test_short_sleeps_take_the_same_steps_with_fewer_analyses_of_timers(seconds, monkeypatch):
+    analysed = counted(monkeypatch, fair_schedule, "seconds_until_timers")
+
+    class Crashing(Kube):
+        faults = {"crash_node": 1}
+
+    def go(self):
+        self.inject("crash_node", "n1")
+        analysed.clear()
+        for _ in range(70 // seconds):
+            time.sleep(seconds)
+        return list(self._wavetank.run.actions), analysed.total()
+
+    steps, analyses = once(go, Crashing)
+    monkeypatch.setattr(fair_schedule, "NODE_MONITOR_PERIOD", 0)
+    plain_steps, plain_analyses = once(go, Crashing)
+    assert steps == plain_steps
+    assert analyses < plain_analyses
 
 
 def test_a_poll_of_etcd_takes_no_steps_between_its_requests():

@@ -10,11 +10,12 @@ import re
 import sys
 from collections.abc import Callable, Hashable
 from functools import partial
+from operator import call
 from typing import Any, TypeAlias
 
 from wavetank.stateful.calls.concurrency.runtime import Runtime
 
-Copier: TypeAlias = Callable[[], Any]
+Setter: TypeAlias = Callable[[Any, Any], None]
 
 CALLS_USERS_FUNCTIONS = True
 """Gives the clients' decoders the simulated clock."""
@@ -42,7 +43,7 @@ class RepeatedResponses:
     def __init__(self, runtime: Runtime) -> None:
         self._runtime = runtime
         self._unpatched = list(_MODULES)
-        self._copiers: dict[Hashable, Copier | None] = {}
+        self._copiers: dict[Hashable, _Copier | None] = {}
 
     def patch_clients(self) -> None:
         """Patch the clients that have been imported by now, until the procedure ends."""
@@ -67,7 +68,7 @@ class RepeatedResponses:
         key = contents, args[1:], _settings_of(module.Configuration)
         if copier := self._copiers.get(key):
             self._runtime.note_work(len(text) // COPIED_BYTES_PER_STEP)
-            model = copier()
+            model = copier.copy()
             if version is not None:
                 model.metadata.resource_version = version[1]
             return model
@@ -76,7 +77,7 @@ class RepeatedResponses:
         if len(self._copiers) >= MAX_RESPONSES:
             self._copiers.clear()
         # Most responses come once, and are not worth a copier.
-        self._copiers[key] = _copier(model, module.Configuration) if key in self._copiers else None
+        self._copiers[key] = _Copier(model, module.Configuration) if key in self._copiers else None
         return model
 
 
@@ -95,44 +96,69 @@ def _settings_of(configuration: Any) -> Hashable:
     return configuration, validates
 
 
-def _copier(value: Any, configuration: Any) -> Copier | None:
-    """Return what makes deep copies of a value as it is now, or None if they can share it.
+class _Copier:
+    """Makes deep copies of a model as it is now. It creates the mutable parts, and links them.
 
     ``deepcopy`` and ``pickle`` visit each field, and so are little faster than decoding.
     """
-    if isinstance(value, set | bytearray):
-        return value.copy().copy
-    if isinstance(value, list | dict):
-        return _container_copier(value.copy(), configuration)
-    if type(value) is configuration and value is getattr(configuration, "_default", None):
-        return lambda: configuration.get_default()  # kubernetes_asyncio's models all share it
-    if not (hasattr(type(value), "openapi_types") or type(value) is configuration):
-        return None
-    state = object.__getstate__(value)
-    slots = state[1] if isinstance(state, tuple) else {}
-    copy_attributes = _container_copier({"__dict__": vars(value), **slots}, configuration)
-    cls = type(value)
 
-    def copy() -> Any:
-        model = object.__new__(cls)
-        for name, attribute in copy_attributes().items():
-            object.__setattr__(model, name, attribute)
-        return model
+    def __init__(self, model: Any, configuration: Any) -> None:
+        self._configuration = configuration
+        self._makers: list[Callable[[], Any]] = []
+        self._entries: list[tuple[int, Any, int]] = []
+        self._attributes: list[tuple[Setter, int, int]] = []
+        self._constants: list[tuple[Setter, int, Any]] = []
+        self._add([model])  # the first part is a list, even if the model is None
 
-    return copy
+    def copy(self) -> Any:
+        """Return a new copy."""
+        parts = list(map(call, self._makers))
+        for container, key, part in self._entries:
+            parts[container][key] = parts[part]
+        for assign, model, part in self._attributes:
+            assign(parts[model], parts[part])
+        for assign, model, value in self._constants:
+            assign(parts[model], value)
+        return parts[0][0]
+
+    def _add(self, value: Any) -> int | None:
+        """Return the position of a value among the parts, or None if the copies can share it."""
+        if value is None or type(value) is str:
+            return None
+        position = len(self._makers)
+        configuration = self._configuration
+        if isinstance(value, set | bytearray):
+            self._makers.append(value.copy().copy)
+        elif isinstance(value, list | dict):
+            self._add_container(value.copy(), position)
+        elif value is getattr(configuration, "_default", None):
+            self._makers.append(configuration.get_default)  # kubernetes_asyncio's models share it
+        elif hasattr(type(value), "openapi_types") or type(value) is configuration:
+            self._add_model(value, position)
+        else:
+            return None
+        return position
+
+    def _add_container(self, template: Any, position: int) -> None:
+        self._makers.append(template.copy)
+        for key, each in template.items() if isinstance(template, dict) else enumerate(template):
+            if (part := self._add(each)) is not None:
+                self._entries.append((position, key, part))
+                template[key] = None
+
+    def _add_model(self, model: Any, position: int) -> None:
+        self._makers.append(partial(object.__new__, type(model)))
+        state = object.__getstate__(model)
+        slots = state[1] if isinstance(state, tuple) else {}
+        for name, value in {"__dict__": vars(model), **slots}.items():
+            assign = _setter_of(type(model), name)
+            if (part := self._add(value)) is None:
+                self._constants.append((assign, position, value))
+            else:
+                self._attributes.append((assign, position, part))
 
 
-def _container_copier(template: Any, configuration: Any) -> Copier:
-    """The copier takes over the list or dict, and drops the mutable values in it."""
-    entries = template.items() if isinstance(template, dict) else enumerate(template)
-    copiers = [(key, copier) for key, each in entries if (copier := _copier(each, configuration))]
-    for key, _ in copiers:
-        template[key] = None
-
-    def copy() -> Any:
-        container = template.copy()
-        for key, copier in copiers:
-            container[key] = copier()
-        return container
-
-    return copy if copiers else template.copy
+def _setter_of(cls: type, slot: str) -> Setter:
+    """Return what assigns a slot without validation. It is faster than ``object.__setattr__``."""
+    assign: Setter = next(vars(each)[slot] for each in cls.__mro__ if slot in vars(each)).__set__
+    return assign

@@ -38,6 +38,7 @@ from wavetank.stateful.libraries.kube_texts import (
 from wavetank.stateful.libraries.kube_uses import use_of
 from wavetank.stateful.libraries.kube_watches import DroppedEvents, ServedWatch
 from wavetank.stateful.pass_warnings import note_gap
+from wavetank.stateful.uses import Use
 
 Answer: TypeAlias = Outcome[ServerResponse | WatchStream]
 
@@ -79,7 +80,9 @@ class KubeServer:
         access = attributes_of(request)
         backend = RunBackend(self._execution)
         self._execution.needs_whole_cluster("sends requests with a library")
-        self._execution.uses.note(use_of(backend.plane, access, request.target.partition("?")[2]))
+        uses = self._execution.uses
+        if access.resource != "pods" or Use.PODS not in uses.seen:  # else it can add nothing
+            uses.note(use_of(backend.plane, access, request.target.partition("?")[2]))
         is_document = _DISCOVERY_PATH.match(access.path) is not None
         if is_document:
             self._document_reads[access.path] += 1

@@ -16,6 +16,7 @@ from wavetank.model.apiserver.last_applied import LAST_APPLIED_ANNOTATION
 from wavetank.model.apiserver.options import parse_query
 from wavetank.model.apiserver.rbac import AccessAttributes
 from wavetank.model.apiserver.watching import WatchEvent
+from wavetank.model.identity_cache import memoize_recent_calls
 from wavetank.stateful.calls.concurrency.call_texts import MAX_LISTED
 
 MAX_VALUE_LENGTH = 120
@@ -31,6 +32,7 @@ _SHOWN_METADATA = ("metadata.labels", "metadata.annotations", "metadata.finalize
 _SHOWN_PARAMETERS = ("labelSelector", "fieldSelector", "resourceVersion")
 
 
+@memoize_recent_calls(16)
 def attributes_of(request: IncomingRequest) -> AccessAttributes:
     """Return a request's verb and object. That of a creation is named in its body."""
     path, _, query = request.target.partition("?")
@@ -51,6 +53,7 @@ def describe_target(access: AccessAttributes) -> str:
     return target if is_implied else f"{target} in {access.namespace}"
 
 
+@memoize_recent_calls(16)
 def describe_request(access: AccessAttributes, request: IncomingRequest) -> str:
     """Return a request's object, and the contents that a race may be about."""
     query = parse_query(request.target.partition("?")[2])

@@ -4,12 +4,16 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Sequence
+from functools import lru_cache
 from types import FrameType
 from typing import NamedTuple
 
 from wavetank.stateful.user_code.call_sites import SourceLine, is_users_file
 
 _CALLBACK_RUNNER = asyncio.Handle._run.__code__
+
+_interned_line = lru_cache(4096)(SourceLine)
+"""Each request of a poll passes the same dozens of lines, and its record keeps them."""
 
 
 class Origin(NamedTuple):
@@ -48,4 +52,4 @@ def _function_name(frames: Sequence[FrameType]) -> str:
 
 
 def _source_lines(frames: Sequence[FrameType]) -> tuple[SourceLine, ...]:
-    return tuple(dict.fromkeys(SourceLine(e.f_code.co_filename, e.f_lineno) for e in frames))
+    return tuple(dict.fromkeys([_interned_line(e.f_code.co_filename, e.f_lineno) for e in frames]))

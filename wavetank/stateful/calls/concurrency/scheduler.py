@@ -596,7 +596,9 @@ class Scheduler:
         principal = task.principal
         now = self._execution.time.now
         if self._is_open_ended() and not task.is_ending:
-            counters = counters_in(principal.present_frames(caller))
+            # Reading variables is slow, and only the clients of `concurrently` are judged by them.
+            is_judged = self.runs_clients and not principal.is_background
+            counters = counters_in(principal.present_frames(caller)) if is_judged else ()
             self._stalls.note_call(principal, call, counters, now)
             if not task.is_background:
                 self._stop_if_stuck(caller)
