@@ -76,12 +76,11 @@ NO_VARIATION = """
 
 ONLY_SINGLES = """
 from wavetank.engine import reduction
-from wavetank.search.timelines.search import STAGE_SHARES
+from wavetank.search.timelines.search import STAGE_SHARES, SearchStage
 
 # The step limits are proportional to the settings, which are cut to one random step here.
 usual = TestApp.settings.max_examples * TestApp.settings.stateful_step_count
-for stage in STAGE_SHARES:
-    STAGE_SHARES[stage] *= usual * {factor} if stage.name == "SINGLES" else 0
+STAGE_SHARES[SearchStage.SINGLES] *= usual * {factor}
 reduction.WHOLE_CLUSTER_SHARE *= usual
 App.max_disturbances = 1
 TestApp.settings = settings(TestApp.settings, max_examples=1, stateful_step_count=1)

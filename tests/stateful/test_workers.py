@@ -46,9 +46,9 @@ def accepted(monkeypatch):
     monkeypatch.setattr("wavetank.stateful.workers.forks.why_not_fork", lambda: "")
     timelines, accept = [], TimelineSearch.accept
 
-    def record(search, result):
+    def record(search, part, result):
         timelines.append(result.timeline)
-        accept(search, result)
+        accept(search, part, result)
 
     monkeypatch.setattr(TimelineSearch, "accept", record)
     return timelines
@@ -377,10 +377,10 @@ dask.MIN_BATCH_SECONDS = 1e-9
 accept = TimelineSearch.accept
 
 
-def accept_one_task(search, result):
+def accept_one_task(search, part, result):
     dask.MIN_BATCH_SECONDS = 1e9  # each task starts a process
     open("accepted", "w").close()
-    accept(search, result)
+    accept(search, part, result)
 
 
 TimelineSearch.accept = accept_one_task

@@ -12,6 +12,7 @@ from tests.stateful.apps import (
 )
 from wavetank.engine import climb, search
 from wavetank.engine.search_order import SearchOrder
+from wavetank.engine.thresholds import with_fewest_assumptions
 from wavetank.search.assumptions.durations import Range
 from wavetank.search.climb.nearness import is_within_reach
 from wavetank.search.climb.variations import _other_values
@@ -46,7 +47,12 @@ def only_climb(monkeypatch):
     """Leave out the earlier timelines, and the margins of a failure."""
 
     def search_all_sizes(client, coverage):
-        return climb.climb(client, SearchOrder(client), coverage)
+        order = SearchOrder(client)
+        order.searches.clear()
+        climbed = climb.add_climb(client, order)
+        outcome = order.play()
+        climb.add_climb_to_summary(coverage, climbed)
+        return with_fewest_assumptions(client, outcome)
 
     monkeypatch.setattr(search, "_search_all_sizes", search_all_sizes)
     monkeypatch.setattr(runner, "_FURTHER_SECTIONS", {})

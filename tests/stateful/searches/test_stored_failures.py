@@ -74,10 +74,7 @@ def forbid_searches(monkeypatch):
     def forbidden(*_):
         pytest.fail("it has searched")
 
-    only_repeat = [searches.Search(e.name, forbidden, e.repeat) for e in searches.SEARCHES]
-    random_runs = only_repeat[searches.SEARCHES.index(searches.RANDOM_RUNS)]
-    monkeypatch.setattr(searches, "SEARCHES", only_repeat)
-    monkeypatch.setattr(searches, "RANDOM_RUNS", random_runs)
+    monkeypatch.setattr(searches, "_play", forbidden)
 
 
 def in_timeline(app):
