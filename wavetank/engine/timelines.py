@@ -23,11 +23,11 @@ from wavetank.search.timelines.tasks import STAGE_OF_PART, Part
 SHARES = {
     Part.SINGLES: 8.0,
     Part.RETRIES: 1.0,
-    Part.LINES: 8.0,
+    Part.LINES: 6.0,
     Part.ROLES: 2.5,
     Part.OTHER_INJECTIONS: 3.0,
     Part.DELAYS: 1.0,
-    Part.LATE_WRITES: 2.5,
+    Part.LATE_WRITES: 2.0,
     Part.REPAIRS_AFTER_ERRORS: 1.0,
     Part.OTHER_REPAIRS: 2.0,
     Part.TIMINGS_AT_TIMERS: 0.7,
@@ -131,8 +131,10 @@ class TimelinePlayer(Generic[F]):
                 core_runs = self._core_runs_of(part, assumptions)
                 stage = briefly([STAGE_TITLES[STAGE_OF_PART[part]]])[0]
                 offers = self._offers_of(timelines, part, core_runs)
-                is_first = core_runs and assumptions == LUCKIEST
-                begin = 0 if is_first else HEAD_START
+                begin = HEAD_START
+                if core_runs and assumptions == LUCKIEST:  # it finds most bugs of procedures
+                    begin = 0
+                    share *= 2
                 searches.append(Search(title_of(timelines, stage), offers, share, begin))
         return searches
 
