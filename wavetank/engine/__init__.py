@@ -4,8 +4,10 @@ It takes a cluster, disturbances, claims and a budget. It returns what was cover
 with its cause and a tried fix. It knows no machine and no finding. ``placement`` and
 ``placing`` answer whether all pods can be scheduled, for ``place`` and ``wavetank feasible``.
 
+- ``turns.py``: plays the runs that searches offer, in turns and from one budget.
 - ``client.py``: the protocol, which ``cluster_client.py`` implements for plain runs.
-- ``search.py``: the search of a client, in the order of ``search_order.py``, and first on a slice.
+- ``search.py``: a client's searches, first on a slice. ``timelines.py``, ``search_order.py``,
+  ``climb.py`` and ``lineage.py`` make their offers.
 - ``questions.py``: the default questions about each Service, whose results are in ``answers.py``.
   ``question_client.py`` asks one through ``search``, on a slice from ``question_clusters.py``.
 - ``operations/``: whether routine operations complete in the whole cluster.
