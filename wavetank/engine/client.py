@@ -42,7 +42,7 @@ ETCD_SCALE = 2.5
 It scales the first turns and the corners, which would otherwise end after one or two timelines.
 """
 
-SAMPLE_STEPS = 1.5
+SAMPLE_STEPS = 1.8
 """The work that the samples of timelines share, as a multiple of ``SearchBudget.steps``."""
 
 F = TypeVar("F", bound=Failure)

@@ -34,7 +34,7 @@ SHARES = {
     Part.BUSY_TIMINGS: 0.5,
     Part.MAIN_PAIRS: 2.0,
     Part.PAIRS_AT_TIMERS: 0.5,
-    Part.BUSY_PAIRS: 0.7,
+    Part.BUSY_PAIRS: 1.2,
     Part.INSIDE_PAIRS: 3.0,
 }
 """The share of each part under the luckiest assumptions."""

@@ -16,7 +16,6 @@ from wavetank.core.runs.run import Run
 from wavetank.core.runs.step_cache import StepCache
 from wavetank.core.traces.places import Injection
 from wavetank.invariants.deadlines.repairs import control_plane_of
-from wavetank.invariants.own.tracking import registered_controllers
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.interface import Action
 from wavetank.model.semantic_types import ObjectKey
@@ -96,9 +95,10 @@ def checks_only_procedures(execution: Execution[Any]) -> bool:
     names = own.rules.keys() - own.initializers
     if not names or not all(own.rule_options[name].is_procedure for name in names):
         return False
-    has_claims = own.invariants or setup.claims or any(instance_claims(execution.machine))
-    is_about_model = searches_model_too(setup) or registered_controllers()
-    return not (has_claims or is_about_model or judges_every_end(execution))
+    if setup.claims is None or setup.claims.invariants:  # None: the built-in ones are the test
+        return False
+    has_claims = own.invariants or any(instance_claims(execution.machine))
+    return not (has_claims or searches_model_too(setup) or judges_every_end(execution))
 
 
 class MachineTimelineTarget(TimelineTarget):
