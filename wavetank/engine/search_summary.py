@@ -47,9 +47,7 @@ def scope_of(space: AssumptionSpace, order: SearchOrder[Any]) -> SearchScope:
         )
     _add_later_stages(scope, space, played)
     scope.largest_set = 2 if any(each.played[SearchStage.PAIRS] for each in played.values()) else 1
-    has_placements = space.worst.moves or space.placements or space.leaders.others
-    is_drawn = {"durations": space.varying(), "placements": has_placements}
-    scope.drawn = " and ".join(name for name, is_varied in is_drawn.items() if is_varied)
+    scope.drawn = " and ".join(space.drawable())
     if any(each.least < each.most for _, _, each in space.variables()):
         scope.assumed.append(space.describe_ranges())
     else:

@@ -304,6 +304,12 @@ class AssumptionSpace:
         """Return the names of the durations that are varied."""
         return tuple(filter(self._may_vary, self.ranges.varying()))
 
+    def drawable(self) -> list[str]:
+        """Return what random runs can draw: ``durations``, ``placements``, both or neither."""
+        has_placements = self.worst.moves or self.placements or self.leaders.others
+        is_drawn = {"durations": self.varying(), "placements": has_placements}
+        return [name for name, is_varied in is_drawn.items() if is_varied]
+
     def varied_timer_offsets(self) -> list[str]:
         """Return the timer offsets of which both ends are tried."""
         offsets = self.ranges.timer_offsets.items()

@@ -127,7 +127,8 @@ def _has_draws(test: MachineTest) -> bool:
         return True
     has_order = len(own.rules.keys() - own.initializers) > 1 or len(own.initializers) > 1
     has_arguments = any(each.arguments for each in own.rules.values())
-    return has_order or has_arguments or varies_assumptions(test)
+    space = test.setup().assumptions if varies_assumptions(test) else None
+    return has_order or has_arguments or (space is not None and bool(space.drawable()))
 
 
 def _other_seed(test: MachineTest, wanted: settings) -> Hashable:
