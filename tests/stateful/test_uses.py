@@ -3,7 +3,6 @@
 import pickle
 import sys
 from importlib import import_module
-from itertools import islice
 from random import Random
 from types import SimpleNamespace
 
@@ -265,7 +264,7 @@ class Reads(TwoHosts):
 def test_a_use_in_a_forked_worker_widens_the_search(monkeypatch):
     monkeypatch.setattr("wavetank.stateful.searches.parallel_timelines.SECONDS_BEFORE_WORKERS", 0)
     monkeypatch.setattr("wavetank.stateful.workers.forks.why_not_fork", lambda: "")
-    monkeypatch.setattr("wavetank.stateful.searches.random_runs._run_share", lambda *_: None)
+    monkeypatch.setattr("wavetank.stateful.searches.random_runs._run_on_slice", lambda *_: None)
     assert "a host's boot 180 s" in run_test(type("Forked", (Reads,), {"timeline_jobs": 2}))
 
 
@@ -276,8 +275,8 @@ def test_a_dask_task_reports_only_the_passes_that_its_uses_allow(allowed, monkey
     )
     visits = []
     monkeypatch.setattr(
-        "wavetank.stateful.searches.parallel_timelines.SharedSearch.advance",
-        lambda shared: visits.extend(islice(shared._search.upcoming(), 1)),
+        "wavetank.stateful.searches.parallel_timelines.SharedSearch._report_of",
+        lambda shared, visit: visits.append(visit),
     )
     with running(MachineTest(Reads)) as test:
         test.cluster.allow(allowed)

@@ -333,7 +333,7 @@ def test_an_interrupt_stops_the_workers_and_says_what_was_covered(
 
     with showing_test_progress(lambda: nullcontext(show)), pytest.raises(KeyboardInterrupt) as stop:
         run_test(base, examples=10)
-    assert re.match(r"\d+ of \d+ possible runs; .*; 2 workers", shown[-1])
+    assert re.match(r"\d+ runs?, \d+% of the budget; .*; 2 workers", shown[-1])
     title, timelines, runs = stop.value.__notes__[0].splitlines()
     assert title.startswith("Base was interrupted, so it is undecided")
     assert timelines.startswith("  timelines: singles ") and runs == "  random runs: 0"
@@ -414,7 +414,7 @@ def run_pytest(folder, *arguments, **variables):
 def test_dask_gives_the_same_summary_and_a_log_shows_progress(tmp_path):
     distributed = pytest.importorskip("distributed")
     alone = run_pytest(tmp_path, "--tank-jobs=1", WAVETANK_LOG_SECONDS="1e-9")
-    assert re.search(r"TestShop::runTest: \d+ s: \d+ of \d+ possible runs", alone.stderr)
+    assert re.search(r"TestShop::runTest: \d+ s: \d+ runs?, \d+% of the budget", alone.stderr)
     assert alone.returncode == 0 and not (tmp_path / "accepted").exists()
     with distributed.LocalCluster(
         n_workers=1,

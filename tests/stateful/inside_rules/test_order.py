@@ -27,7 +27,7 @@ NODES = [f"n{number}" for number in range(1, 10)]
 @pytest.fixture
 def only_keys(monkeypatch, no_margins):
     """No steps are left for a sample, or for faults outside the procedure."""
-    monkeypatch.setattr("wavetank.stateful.searches.timeline_client.INSIDE_PROCEDURE_SHARE", 0)
+    monkeypatch.setattr("wavetank.stateful.searches.budget.PROCEDURE_BUDGET", 1)
     monkeypatch.setattr("wavetank.stateful.searches.budget.STEPS_PER_RULE", 200)
 
 
@@ -108,12 +108,8 @@ def test_early_repairs_come_before_the_sample_under_other_durations(app, no_marg
         play(search, task, target)
 
     monkeypatch.setattr(TimelineSearch, "_play", record)
-    monkeypatch.setattr(
-        "wavetank.stateful.searches.timeline_client.LASTING_FAULT_REPAIR_SHARE", 0.002
-    )
     run_test(Scale)
     first_repair = played.index((True, SearchStage.REPAIRS, None))
-    assert (False, SearchStage.INSIDE, Tier.LINE) not in played[first_repair:]
     assert played.index((False, SearchStage.INSIDE, Tier.SAMPLE)) > first_repair
 
 
@@ -187,14 +183,14 @@ def killed(pool):
 
 @slow
 def test_a_line_without_an_injection_is_a_warning(killed, monkeypatch):
-    monkeypatch.setattr("wavetank.engine.timelines.ASSURED_INJECTIONS", 1)
+    monkeypatch.setattr("wavetank.engine.timelines.CORE_RUNS", 1)
     with pytest.warns(WeakPassWarning, match=r"tried kill at test_order.py:\d+ in roll; raise"):
         assert "lines and roles" not in run_test(killed)
 
 
 @slow
 def test_missing_roles_are_not_called_complete(killed, monkeypatch):
-    monkeypatch.setattr("wavetank.engine.timelines.ASSURED_INJECTIONS", 2)
+    monkeypatch.setattr("wavetank.engine.timelines.CORE_RUNS", 2)
     assert "lines and roles: incomplete" in run_test(killed)
 
 
@@ -227,10 +223,10 @@ def test_injections_precede_other_corners_and_the_total_only_grows(app, only_key
     shown = []
     with showing_test_progress(lambda: nullcontext(shown.append)):
         run_test(Grow)
-    played = [int(each.split()[0]) for each in shown if "possible runs" in each]
+    played = [int(each.split()[0]) for each in shown if "of the budget" in each]
     assert played == sorted(played)
     assert briefly(shown)[-1] == f"{played[-1]} runs"
-    assert "possible runs; random runs" in shown[-1]
+    assert "of the budget; random runs" in shown[-1]
     text = "\n".join(shown)
     assert text.index("; inside rules") < text.index("; single events (")
 

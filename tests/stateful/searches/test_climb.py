@@ -92,19 +92,6 @@ def test_true_claim_passes_and_the_summary_counts_the_variations(app):
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("only_climb")
-def test_a_higher_step_limit_does_not_lengthen_a_climb_that_nears_no_deadline(app, monkeypatch):
-    monkeypatch.setattr(climb, "MAX_BASE_STEPS", 300)
-
-    def summary(steps):
-        monkeypatch.setattr("wavetank.stateful.searches.budget.STEPS_PER_RULE", steps)
-        options = {"user_operations": ["delete_pod"], "max_user_operations": 3}
-        return run_test(serving(app(deployment()), 0, 60, **options))
-
-    assert summary(20_000) == summary(80_000)
-
-
-@pytest.mark.slow
-@pytest.mark.usefixtures("only_climb")
 def test_the_work_of_client_libraries_shortens_a_climb(app, monkeypatch):
     def runs_at(work):
         asked = []

@@ -159,7 +159,7 @@ def in_random_run(app):
 
 MACHINES = {
     "timelines": in_timeline,
-    "schedules": in_schedule,
+    "inside calls": in_schedule,
     "scenarios": in_scenario,
     "shipped traces": in_shipped_trace,
     "walk for all invariants": in_walk,
@@ -205,7 +205,7 @@ def test_a_record_of_one_way_to_start_a_test_serves_the_other(app, database, mon
     [
         lambda entry: b"",
         lambda entry: entry[:-3],
-        lambda entry: entry.replace(b"timelines", b"schedules"),
+        lambda entry: entry.replace(b"timelines", b"inside calls"),
         lambda entry: b"\xff\x00" * 40,
         lambda entry: b'["timelines", 0, null]',
     ],

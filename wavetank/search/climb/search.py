@@ -36,7 +36,7 @@ _Play: TypeAlias = Callable[[TimelineTarget], None]
 class ClimbSearch:
     """One climb. It is deterministic, and is played in one process.
 
-    - ``first_steps``: the small steps after which it varies runs, even if a kind is untried.
+    - ``first_steps``: the small steps for filling a quota, and for trying each kind from one run.
     - ``start_cost``: returns the steps that the start under new assumptions counts as, or None if
       the cluster does not start under them.
     - ``known``, ``timeline``, ``spent``: as in ``TimelineSearch``.
@@ -103,9 +103,10 @@ class ClimbSearch:
                 return
 
     def _try_each_kind(self, parent: Measured, measure: Measure) -> Iterator[_Play]:
+        limit = self.spent + self._first_steps
         moves = further_moves(parent, measure, {})
         for move in takewhile(lambda each: not each.place + each.target, moves):
-            if self.spent < self._first_steps and move.kind != WAIT:
+            if self.spent < limit and move.kind != WAIT:
                 yield from self._measure((parent.timeline.assumptions, (*parent.moves, move)))
 
     def _fill_quota(self, run: Measured) -> Generator[_Play, None, Measured]:
