@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from wavetank.model.etcd.byte_strings import bytes_of
 from wavetank.model.etcd.errors import CORRUPT_CLUSTER, NO_SPACE
 from wavetank.model.etcd.lease_requests import LeaseGrant, LeaseRevoke
 from wavetank.model.etcd.maintenance_requests import CORRUPT, NOSPACE, Alarm, AlarmReply, Alarms
@@ -35,7 +36,7 @@ def alarm_reply(revision: Revision, alarms: Alarms) -> AlarmReply:
 @memoize_recent_calls(64)
 def value_size(value: object) -> int:
     """Return the bytes of a value. An API object counts as its text."""
-    return len(str(value).encode())
+    return len(bytes_of(str(value)))
 
 
 def quota_cost(request: Request) -> int:
@@ -44,7 +45,7 @@ def quota_cost(request: Request) -> int:
     """
     match request:
         case Put():
-            return KEY_OVERHEAD + len(request.key.encode()) + value_size(request.value)
+            return KEY_OVERHEAD + len(bytes_of(request.key)) + value_size(request.value)
         case Txn():
             return max(
                 txn_branch_quota_cost(request.success), txn_branch_quota_cost(request.failure)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from functools import lru_cache
 
 from wavetank.model.etcd.alarms import value_size
+from wavetank.model.etcd.byte_strings import bytes_of
 from wavetank.model.etcd.requests import (
     DeleteRange,
     Put,
@@ -65,12 +66,12 @@ def _cached_request_size(call: IdentityKey[InFlightCall]) -> int:
 def _request_size(request: Request) -> int:
     match request:
         case Put():
-            return len(request.key.encode()) + value_size(request.value)
+            return len(bytes_of(request.key)) + value_size(request.value)
         case Txn():
             operations = (*request.success, *request.failure)
             # A compared value, like a request without keys below, counts as 8 bytes.
-            compared = sum(len(each.key.encode()) + 8 for each in request.compares)
+            compared = sum(len(bytes_of(each.key)) + 8 for each in request.compares)
             return compared + sum(_request_size(operation) for operation in operations)
         case Range() | DeleteRange():
-            return len(request.key.encode()) + len(request.range_end.encode())
+            return len(bytes_of(request.key)) + len(bytes_of(request.range_end))
     return 8

@@ -7,6 +7,7 @@ value that is not text is represented by its digest.
 from __future__ import annotations
 
 from wavetank.model.digest import digest
+from wavetank.model.etcd.byte_strings import bytes_of
 from wavetank.model.etcd.errors import FUTURE_REVISION, REVISION_COMPACTED
 from wavetank.model.etcd.maintenance_requests import HashKVReply
 from wavetank.model.etcd.mvcc import NEVER_COMPACTED, Event, Store, with_sub_revisions
@@ -44,7 +45,7 @@ def encode_key_value(kv: KeyValue) -> bytes:
     """Encode a key as an ``mvccpb.KeyValue`` message."""
     value = kv.value if isinstance(kv.value, str) else digest(kv.value)
     numbers = (kv.create_revision, kv.mod_revision, kv.version)
-    return encode_protobuf(kv.key.encode(), *numbers, value.encode(), kv.lease)
+    return encode_protobuf(bytes_of(kv.key), *numbers, bytes_of(value), kv.lease)
 
 
 def _revision_to_bytes(revision: Revision, sub: int) -> bytes:
@@ -54,7 +55,7 @@ def _revision_to_bytes(revision: Revision, sub: int) -> bytes:
 def _encode_event(event: Event) -> bytes:
     if event.kind == "put":
         return encode_key_value(event.current)
-    return b"t" + encode_protobuf(event.key.encode())
+    return b"t" + encode_protobuf(bytes_of(event.key))
 
 
 @memoize_recent_calls(16_384)

@@ -2,7 +2,7 @@
 
 Each request and each response is a frozen class. A server and the specification both match on these
 classes and share nothing else. ``mvcc.py`` executes the requests. Keys are strings, ordered by code
-point; a value can be any hashable object.
+point; a value can be any hashable object. ``byte_strings.py`` gives other bytes such a string.
 """
 
 from __future__ import annotations

@@ -65,6 +65,9 @@ REQUESTS = [
     ("kv/compaction", {"revision": 3}),
     ("kv/range", {"key": A, "revision": 2}),
     ("nothing", {}),
+    *(("kv/put", {"key": encoded(each), "value": BINARY}) for each in ("поле", "река")),
+    ("kv/range", {"key": encoded("п"), "range_end": "0MA="}),  # d0 c0 is not UTF-8
+    ("kv/range", {"key": "0MA=", "range_end": "AA=="}),
 ]
 
 WATCHES = [

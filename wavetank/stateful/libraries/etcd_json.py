@@ -14,6 +14,7 @@ from typing import Any, TypeAlias, TypeVar
 
 from attrs import fields
 
+from wavetank.model.etcd.byte_strings import bytes_of, text_of
 from wavetank.model.etcd.errors import KEY_NOT_FOUND, TOO_MANY_OPERATIONS
 from wavetank.model.etcd.lease_requests import LeaseLeasesReply
 from wavetank.model.etcd.requests import (
@@ -80,17 +81,6 @@ _RESPONSE_NAMES = {
     DeleteRangeReply: "response_delete_range",
     TxnReply: "response_txn",
 }
-
-_FROM_ESCAPES = {0xDC00 + byte: 0x10FF00 + byte for byte in range(0x80, 0x100)}
-_TO_ESCAPES = {character: escape for escape, character in _FROM_ESCAPES.items()}
-"""The model has text, so a byte that is not UTF-8 becomes a private-use character."""
-
-
-_ESCAPES_OF_RESERVED = {
-    character: "".join(chr(0x10FF00 + byte) for byte in chr(character).encode())
-    for character in _TO_ESCAPES
-}
-"""So such a character in a request becomes its four bytes."""
 
 _INTEGER = re.compile(r"[ \t\r\n]*(-?(?:0|[1-9][0-9]{0,18})|null)[ \t\r\n]*")
 """A string for an int64 holds a JSON value (``unmarshalValue`` in golang/protobuf's jsonpb)."""
@@ -169,8 +159,7 @@ def _decode_bool(name: str, value: object) -> bool:
 
 def _decode_field(name: str, value: object) -> Any:
     if name in _BYTES_FIELDS:
-        text = _decode_bytes(name, value).decode(errors="surrogateescape")
-        return text.translate(_ESCAPES_OF_RESERVED).translate(_FROM_ESCAPES)
+        return text_of(_decode_bytes(name, value))
     return _decode_enum(name, value) if name in _ENUMS else _decode_integer(name, value)
 
 
@@ -215,11 +204,6 @@ def _decode_operation(message: object, levels: int) -> Any:
         if (request := field_of(message, name)) is not None:
             return _decode(kind, request, levels)
     raise MalformedMessage(KEY_NOT_FOUND)  # as in checkRequestOp, api/v3rpc/key.go
-
-
-def bytes_of(text: str) -> bytes:
-    """Return a key or a value of the model as the library has sent it."""
-    return text.translate(_TO_ESCAPES).encode(errors="surrogateescape")
 
 
 def encode_reply(reply: Any) -> Message:

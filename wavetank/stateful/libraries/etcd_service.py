@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 from base64 import b64encode
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from functools import partial
 from typing import Any, NamedTuple, NoReturn, TypeAlias
 
-from attrs import evolve
+from attrs import astuple, evolve
 
 from wavetank.core.traces.etcd_passwords import register_request
+from wavetank.model.etcd.byte_strings import bytes_in, bytes_of
 from wavetank.model.etcd.cluster import EtcdState
+from wavetank.model.etcd.config import MAX_REQUEST_BYTES
 from wavetank.model.etcd.errors import AUTH_NOT_ENABLED, GRPC_CODES, NO_LEADER
 from wavetank.model.etcd.lease_requests import (
     LeaseGrant,
@@ -20,6 +22,7 @@ from wavetank.model.etcd.lease_requests import (
     LeaseTimeToLive,
 )
 from wavetank.model.etcd.own_clients import OwnRequest
+from wavetank.model.etcd.records import encode_protobuf
 from wavetank.model.etcd.requests import Compact, DeleteRange, Put, Range, Txn, is_read_only
 from wavetank.model.semantic_types import MemberId
 from wavetank.stateful.calls.concurrency.call_texts import describe_response
@@ -29,7 +32,6 @@ from wavetank.stateful.libraries.calls import Calls, Outcome
 from wavetank.stateful.libraries.etcd_json import (
     MalformedMessage,
     Message,
-    bytes_of,
     check_message,
     decode_request,
     encode_reply,
@@ -42,6 +44,9 @@ CLUSTER_ID = 1
 
 REQUEST_TIMEOUT_SECONDS = 7
 """After this time a member gives up a request (``ReqTimeout`` in server/config/config.go)."""
+
+MAX_MESSAGE_BYTES = MAX_REQUEST_BYTES + 512 * 1024
+"""gRPC rejects a larger request before etcd sees it (``grpcOverheadBytes`` in v3rpc/grpc.go)."""
 
 WATCH = "Watch/Watch"
 KEEP_ALIVE = "Lease/LeaseKeepAlive"
@@ -174,6 +179,10 @@ class EtcdService:
             return self._reject_malformed(method, error)
         register_request(request, _library_spellings)
         contents = printable(_describe_request(method, request))
+        if (size := _message_size(request)) > MAX_MESSAGE_BYTES:
+            problem = f"grpc: received message larger than max ({size} vs. {MAX_MESSAGE_BYTES})"
+            too_large = failure(Status("RESOURCE_EXHAUSTED", problem))
+            return self.reject(method, contents, too_large).response
         send = partial(self._send, method, request, contents)
         send_late = None if is_read_only(request) else partial(send, is_late=True)
         return self.call(method, getattr(request, "key", ""), contents, send, send_late).response
@@ -263,16 +272,38 @@ def _describe_request(method: str, request: OwnRequest) -> str:
     return request.sentence().removeprefix(f"{method} ")
 
 
-def _library_spellings(text: str) -> tuple[str, ...]:
-    """Return how a report and a library spell a value that is not printable, or not UTF-8."""
-    data = bytes_of(text)
-    return printable(text), repr(data)[2:-1], b64encode(data).decode().rstrip("=")
+def _message_size(request: OwnRequest) -> int:
+    """Return its bytes in protobuf. Enums and nesting make that wrong by a few bytes each."""
+    size = 0
+    parts: list[Any] = [request]
+    while parts:
+        match parts.pop():
+            case int(number):
+                size += len(encode_protobuf(number))
+            case str(text):
+                size += len(encode_protobuf(bytes_of(text)))
+            case tuple(items):
+                parts += items
+            case message:
+                parts += astuple(message, recurse=False)
+    return size
+
+
+def _library_spellings(text: str) -> Iterator[str]:
+    """Yield how a report and a library spell a password, which may be a part of a binary value."""
+    yield printable(text)
+    for data in (bytes_of(text), bytes_in(text)):
+        yield repr(data)[2:-1]
+        yield b64encode(data).decode().rstrip("=")
 
 
 def printable(text: str) -> str:
     """Escape the bytes of a key or a value that a report cannot show."""
-    return "".join(each if each.isprintable() else _escaped(each) for each in text)
+    if text.isprintable():
+        return text
+    characters = bytes_in(text).decode(errors="surrogateescape")
+    return "".join(each if each.isprintable() else _escaped(each) for each in characters)
 
 
 def _escaped(character: str) -> str:
-    return f"\\x{ord(character) & 0xFF:02x}"
+    return "".join(f"\\x{byte:02x}" for byte in character.encode(errors="surrogateescape"))

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from functools import partial
+from itertools import groupby
 from math import inf
-from typing import Protocol, TypeAlias
+from typing import NamedTuple, Protocol, TypeAlias
 
 from attrs import evolve
 
@@ -15,6 +16,7 @@ from wavetank.model.etcd.watch_stream import (
     WatchCreate,
     WatchResponse,
     is_start_revision_rejected,
+    split_into_fragments,
 )
 from wavetank.stateful.calls.concurrency.call_texts import describe_response
 from wavetank.stateful.clients import etcd_client
@@ -67,6 +69,33 @@ def serve_call(service: EtcdService, rpc: str, stream: Stream) -> bool:
     return True
 
 
+class _OpenWatch(NamedTuple):
+    """A watch, the ``request`` for it, and the revision at which it was created."""
+
+    watch: EtcdWatch
+    request: WatchCreate
+    created_at: int
+
+    @property
+    def key(self) -> str:
+        """Its key in a report."""
+        return printable(self.request.key)
+
+    def split(self, whole: WatchResponse) -> list[WatchResponse]:
+        """Return the messages for the events of a poll, whose sizes a client may limit.
+
+        etcd sends the history in one message, and then a message for each revision. Small ones
+        stay together, as they do for a watch that lags.
+        """
+        if len(split_into_fragments(whole)) == 1:
+            return [whole]
+        batches = groupby(whole.events, lambda each: max(each.kv.mod_revision, self.created_at))
+        messages = [evolve(whole, events=tuple(batch), revision=last) for last, batch in batches]
+        if self.request.fragment:
+            return [part for each in messages for part in split_into_fragments(each)]
+        return messages
+
+
 class _Watches:
     """The watches of one stream, by their IDs."""
 
@@ -74,7 +103,7 @@ class _Watches:
         self._service = service
         self._stream = stream
         self._calls = service.calls
-        self._open: dict[int, tuple[EtcdWatch, str]] = {}
+        self._open: dict[int, _OpenWatch] = {}
         self._next_id = 0
 
     def serve(self) -> bool:
@@ -86,8 +115,8 @@ class _Watches:
                 self._stream.respond(self._service.with_header(encode_reply(each)))
             responses = self._next_responses()
         with self._calls.execution.as_one_step():
-            for watch, _ in self._open.values():
-                watch._close()
+            for opened in self._open.values():
+                opened.watch._close()
         if responses is not None:
             self._stream.respond(responses)
         return responses is not None
@@ -99,7 +128,7 @@ class _Watches:
             return None
         if (watch_id := self._watch_with_news()) is not None:
             take = partial(self._poll, watch_id)
-            return self._calls.deliver("etcd.watch_events", self._open[watch_id][1], take).response
+            return self._calls.deliver("etcd.watch_events", self._open[watch_id].key, take).response
         try:
             request = self._stream.next_request()
             return [] if request is None else self._handle(request)
@@ -108,8 +137,8 @@ class _Watches:
 
     def _watch_with_news(self) -> int | None:
         now = self._calls.execution.time.now
-        for watch_id, (watch, _) in self._open.items():
-            if watch._has_news() or watch._leader_deadline <= now:
+        for watch_id, opened in self._open.items():
+            if opened.watch._has_news() or opened.watch._leader_deadline <= now:
                 return watch_id
         return None
 
@@ -123,7 +152,7 @@ class _Watches:
             return is_asked or self._watch_with_news() is not None
 
         def deadline() -> float:
-            return min((watch._leader_deadline for watch, _ in self._open.values()), default=inf)
+            return min((each.watch._leader_deadline for each in self._open.values()), default=inf)
 
         while not has_news():
             known = deadline()
@@ -132,7 +161,7 @@ class _Watches:
 
     def _poll(self, watch_id: int) -> _Responses:
         __tracebackhide__ = True
-        response = self._open[watch_id][0].poll()
+        response = self._open[watch_id].watch.poll()
         if response.cancel_reason:
             del self._open[watch_id]
             if response.cancel_reason == etcd_client.BROKEN_CONNECTION:
@@ -141,9 +170,10 @@ class _Watches:
         responses = []
         if response.events:
             revision = max(response.revision, self._service.revision())
-            responses.append(WatchResponse(watch_id, response.events, revision=revision))
+            whole = WatchResponse(watch_id, response.events, revision=revision)
+            responses += self._open[watch_id].split(whole)
         if response.canceled:
-            self._open.pop(watch_id)[0]._close()
+            self._open.pop(watch_id).watch._close()
             compacted = response.compact_revision
             responses.append(WatchResponse(watch_id, canceled=True, compact_revision=compacted))
         return Outcome(responses, printable(describe_response(response)), is_ok=True)
@@ -159,7 +189,7 @@ class _Watches:
             watch_id = decode_request(WatchCancel, fields).watch_id
             if watch_id in self._open:
                 cancel = partial(self._cancel, watch_id)
-                return call("watch_cancel", "", self._open[watch_id][1], cancel).response
+                return call("watch_cancel", "", self._open[watch_id].key, cancel).response
         elif field_of(message, "progress_request") is not None:
             return call("watch_progress", "", "", self._progress).response
         return []
@@ -180,8 +210,8 @@ class _Watches:
             return self._rejected(watch.error) if is_empty else failure(status_of(watch))
         watch._name = f"{self._calls.users_line()}the watch"
         watch_id = request.watch_id or self._unused_id()
-        self._open[watch_id] = watch, printable(request.key)
         created = WatchResponse(watch_id, created=True, revision=self._service.revision())
+        self._open[watch_id] = _OpenWatch(watch, request, created.revision)
         outcome: _Responses = Outcome([created], f"OK at revision {created.revision}", is_ok=True)
         self._calls.note_answer(request.sentence(), outcome)
         return outcome
@@ -198,7 +228,7 @@ class _Watches:
         return Outcome([response], reason, is_ok=False)
 
     def _cancel(self, watch_id: int) -> _Responses:
-        self._open.pop(watch_id)[0]._close()
+        self._open.pop(watch_id).watch._close()
         response = WatchResponse(watch_id, canceled=True, revision=self._service.revision())
         return Outcome([response], "OK", is_ok=True)
 
