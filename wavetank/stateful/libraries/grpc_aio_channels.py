@@ -3,141 +3,168 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator, Generator
-from contextlib import suppress
 from typing import Any, Self
 
 import grpc
+from grpc._cython.cygrpc import get_working_loop
 
-from wavetank.stateful.libraries.grpc_calls import CANCELLED, OK, ClientEnd, Method
-from wavetank.stateful.libraries.grpc_channels import LIST_ITERATORS, BaseChannel
+from wavetank.stateful.libraries.grpc_aio_calls import (
+    AsyncCall,
+    Changes,
+    StreamStreamCall,
+    StreamUnaryCall,
+    UnaryStreamCall,
+    UnaryUnaryCall,
+)
+from wavetank.stateful.libraries.grpc_base_channel import BaseChannel, Options
+from wavetank.stateful.libraries.grpc_calls import Method, present_runtime
 
 CALLS_USERS_FUNCTIONS = True
-"""It waits on the library's event loop, whose time is simulated."""
+"""It uses the library's event loop, whose time is simulated."""
 
 
-@grpc.aio.Channel.register
-class AsyncChannel(BaseChannel):
-    """A ``grpc.aio.Channel`` to the simulated etcd."""
+class AsyncChannel(BaseChannel, grpc.aio.Channel):  # type: ignore[misc]
+    """A ``grpc.aio.Channel`` to the simulated etcd.
 
-    def _multi_callable(self, method: Method, *, sends_many: bool, gets_many: bool) -> Any:
-        def call(
-            request: Any = None, *, timeout: float | None = None, metadata: Any = None, **_: Any
-        ) -> _AsyncCall:
-            return _AsyncCall(self.start(method, timeout, metadata), request, sends_many)
+    It belongs to the loop in which it was created. If it is older than the run of a procedure, it
+    belongs to the first loop that uses it in that run.
+    """
 
+    def __init__(self, options: Options) -> None:
+        super().__init__(options)
+        self._runtime = present_runtime()
+        self._loop = None if self._runtime is None else get_working_loop()
+        self._calls: list[AsyncCall] = []
+        self._changes = Changes()
+        self._is_closing = False
+
+    def _own_loop(self) -> asyncio.AbstractEventLoop:
+        runtime = present_runtime()
+        if runtime is None:
+            return asyncio.get_event_loop()
+        if self._loop is None or self._runtime is not runtime:
+            self._runtime = runtime
+            self._loop = get_working_loop()
+        loop: asyncio.AbstractEventLoop = self._loop
+        return loop
+
+    def _multi_callable(self, method: Method, *, sends_many: bool) -> Any:
+        if sends_many:
+            return (_StreamStream if method.gets_many else _StreamUnary)(self, method)
+        return (_UnaryStream if method.gets_many else _UnaryUnary)(self, method)
+
+    def _start(
+        self, kind: type[AsyncCall], method: Method, sent: Any, timeout: float | None, metadata: Any
+    ) -> AsyncCall:
+        __tracebackhide__ = True
+        self._require_open()
+        end = self._open_call(method, timeout, metadata)
+        loop = self._own_loop()
+        if loop.is_closed():
+            raise RuntimeError("Event loop is closed")
+        call = kind(end, loop)
+        self._calls = [each for each in self._calls if not each.done()] + [call]
+        call.start(sent)
         return call
 
+    def _require_open(self) -> None:
+        __tracebackhide__ = True
+        if self._is_closing:
+            raise grpc.aio.UsageError("Channel is closed.")
+
+    def _report_state(self) -> None:
+        self._changes.notify()
+
     def get_state(self, try_to_connect: bool = False) -> Any:
-        """Report that it is connected, unless it is closed."""
-        states = grpc.ChannelConnectivity
-        return states.SHUTDOWN if self._is_closed else states.READY
+        """Return the connectivity from before the attempt to connect."""
+        state = self._state
+        if try_to_connect:
+            self._connect()
+        return state
 
     async def channel_ready(self) -> None:
-        """Return at once."""
+        """Connect, which takes no time."""
+        self._require_open()
+        self._connect()
 
     async def wait_for_state_change(self, last_observed_state: Any) -> None:
-        """Wait forever, unless the state differs."""
-        if last_observed_state == self.get_state():
-            await asyncio.Event().wait()
+        """Wait until the connectivity differs."""
+        self._require_open()
+        await self._changes.wait(self._own_loop(), lambda: self._state != last_observed_state)
 
     async def close(self, grace: float | None = None) -> None:
-        """Cancel its calls."""
-        self._close()
+        """Cancel the calls that have not ended after ``grace`` seconds."""
+        if self._state is grpc.ChannelConnectivity.SHUTDOWN:
+            return
+        if grace and grace < 0:
+            raise ValueError(f"grace must be non-negative, got {grace}.")
+        self._is_closing = True
+        running = [each for each in self._calls if not each.done()]
+        if grace and running:
+            ends = [self._own_loop().create_task(each.code()) for each in running]
+            await asyncio.wait(ends, timeout=grace)
+        for call in running:
+            call.cancel()
+        self._state = grpc.ChannelConnectivity.SHUTDOWN
+        self._report_state()
 
     async def __aenter__(self) -> Self:
         return self
 
     async def __aexit__(self, *_: object) -> None:
-        self._close()
+        await self.close()
 
 
-class _AsyncCall:
-    """A call. Await it for a single response, or iterate over it for several."""
+class _MultiCallable:
+    """A method of a stub. The other arguments of a call make no difference without a network."""
 
-    def __init__(self, end: ClientEnd, request: Any, sends_many: bool) -> None:
-        self._end = end
-        self._changed = asyncio.Event()
-        self._sender: asyncio.Task[None] | None = None
-        end.connection.on_change = self._changed.set
-        requests = request if sends_many else [request]
-        if isinstance(requests, LIST_ITERATORS):
-            for each in (*requests, None):
-                end.send(each)
-        elif requests is not None:
-            self._sender = asyncio.create_task(self._send_all(requests))
+    _kind: type[AsyncCall]
 
-    async def _send_all(self, requests: Any) -> None:
-        if hasattr(requests, "__aiter__"):
-            async for each in requests:
-                self._end.send(each)
-        else:
-            for each in requests:
-                self._end.send(each)
-        self._end.send(None)
+    def __init__(self, channel: AsyncChannel, method: Method) -> None:
+        self._channel = channel
+        self._method = method
 
-    async def write(self, request: Any) -> None:
-        self._end.send(request)
 
-    async def done_writing(self) -> None:
-        self._end.send(None)
-
-    async def wait_for_connection(self) -> None:
-        pass
-
-    async def read(self) -> Any:
+class _SendsOne(_MultiCallable):
+    def __call__(
+        self,
+        request: Any,
+        *,
+        timeout: float | None = None,
+        metadata: Any = None,
+        credentials: object = None,
+        wait_for_ready: bool | None = None,
+        compression: object = None,
+    ) -> AsyncCall:
         __tracebackhide__ = True
-        end = self._end
-        try:
-            with suppress(TimeoutError):
-                async with asyncio.timeout(end.seconds_left):
-                    while not end.has_news():
-                        self._changed.clear()
-                        await self._changed.wait()
-        except asyncio.CancelledError:
-            self.cancel()
-            raise
-        if (response := end.take()) is not None:
-            return response
-        self.cancel()
-        if end.status == OK:
-            return grpc.aio.EOF
-        if end.status == CANCELLED:
-            raise asyncio.CancelledError
-        empty = grpc.aio.Metadata()
-        raise grpc.aio.AioRpcError(await self.code(), empty, empty, await self.details())
+        return self._channel._start(self._kind, self._method, request, timeout, metadata)
 
-    async def __aiter__(self) -> AsyncIterator[Any]:
-        while (response := await self.read()) is not grpc.aio.EOF:
-            yield response
 
-    async def _only_response(self) -> Any:
+class _SendsMany(_MultiCallable):
+    def __call__(
+        self,
+        request_iterator: Any = None,
+        timeout: float | None = None,
+        metadata: Any = None,
+        credentials: object = None,
+        wait_for_ready: bool | None = None,
+        compression: object = None,
+    ) -> AsyncCall:
         __tracebackhide__ = True
-        response = await self.read()
-        self._end.end(OK)
-        return response
+        return self._channel._start(self._kind, self._method, request_iterator, timeout, metadata)
 
-    def __await__(self) -> Generator[Any, None, Any]:
-        return self._only_response().__await__()
 
-    def cancel(self) -> bool:
-        if self._sender is not None:
-            self._sender.cancel()
-        return self._end.end(CANCELLED)
+class _UnaryUnary(_SendsOne, grpc.aio.UnaryUnaryMultiCallable):  # type: ignore[misc]
+    _kind = UnaryUnaryCall
 
-    def cancelled(self) -> bool:
-        return self._end.status == CANCELLED
 
-    def done(self) -> bool:
-        return self._end.status is not None
+class _UnaryStream(_SendsOne, grpc.aio.UnaryStreamMultiCallable):  # type: ignore[misc]
+    _kind = UnaryStreamCall
 
-    async def code(self) -> Any:
-        return grpc.StatusCode[(self._end.status or OK).code]
 
-    async def details(self) -> str:
-        return (self._end.status or OK).message
+class _StreamUnary(_SendsMany, grpc.aio.StreamUnaryMultiCallable):  # type: ignore[misc]
+    _kind = StreamUnaryCall
 
-    async def initial_metadata(self) -> Any:
-        return grpc.aio.Metadata()
 
-    trailing_metadata = initial_metadata
+class _StreamStream(_SendsMany, grpc.aio.StreamStreamMultiCallable):  # type: ignore[misc]
+    _kind = StreamStreamCall

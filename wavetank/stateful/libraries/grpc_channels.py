@@ -2,102 +2,144 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
-from functools import partial, partialmethod
+import sys
+from collections.abc import Callable, Iterator
+from functools import partial
 from typing import Any, Self
 
 import grpc
 
-from wavetank.stateful.libraries.grpc_calls import CANCELLED, OK, ClientEnd, Method
+from wavetank.stateful.libraries.etcd_service import Status
+from wavetank.stateful.libraries.grpc_base_channel import BaseChannel, Options
+from wavetank.stateful.libraries.grpc_calls import (
+    LIST_ITERATORS,
+    ClientEnd,
+    Method,
+    log_or_raise,
+    present_runtime,
+)
+from wavetank.stateful.libraries.grpc_futures import Callbacks, RpcCall, run_callback
 
-LIST_ITERATORS: tuple[type[Iterable[Any]], ...] = (list, tuple, type(iter([])), type(iter(())))
-"""Requests of these types are all there at once, so no thread or task has to wait for them."""
+CALLS_USERS_FUNCTIONS = True
+"""An iterator of requests is the library's code, so its waits are simulated."""
 
-
-class BaseChannel:
-    """What blocking and asynchronous channels share."""
-
-    def __init__(self) -> None:
-        self._calls: list[ClientEnd] = []
-        self._is_closed = False
-
-    def start(self, method: Method, timeout: float | None, metadata: Any) -> ClientEnd:
-        """Start a call."""
-        if self._is_closed:
-            raise ValueError("Cannot invoke RPC on closed channel!")
-        call = ClientEnd(method, timeout, metadata)
-        self._calls = [each for each in self._calls if each.status is None] + [call]
-        return call
-
-    def _close(self) -> None:
-        self._is_closed = True
-        for call in self._calls:
-            call.end(CANCELLED)
-
-    def _multi_callable(self, method: Method, *, sends_many: bool, gets_many: bool) -> Any:
-        raise NotImplementedError
-
-    def _stub_method(
-        self,
-        sends_many: bool,
-        gets_many: bool,
-        method: str,
-        request_serializer: object = None,
-        response_deserializer: Any = None,
-        _registered_method: bool = False,
-    ) -> Any:
-        stub = Method(method, response_deserializer)
-        return self._multi_callable(stub, sends_many=sends_many, gets_many=gets_many)
-
-    unary_unary = partialmethod(_stub_method, False, False)
-    unary_stream = partialmethod(_stub_method, False, True)
-    stream_unary = partialmethod(_stub_method, True, False)
-    stream_stream = partialmethod(_stub_method, True, True)
+_CHANNEL_CLOSED = Status("CANCELLED", "Stream removed (Channel closed!)")
+_NOT_SERIALIZED = Status("INTERNAL", "Exception serializing request!")
+_NOT_ITERATED = Status("UNKNOWN", "Exception iterating requests!")
 
 
-@grpc.Channel.register
-class Channel(BaseChannel):
+class Channel(BaseChannel, grpc.Channel):  # type: ignore[misc]
     """A ``grpc.Channel`` to the simulated etcd."""
 
-    def _multi_callable(self, method: Method, *, sends_many: bool, gets_many: bool) -> Any:
-        return _MultiCallable(self, method, sends_many, gets_many)
+    def __init__(self, options: Options) -> None:
+        super().__init__(options)
+        self._calls: list[ClientEnd] = []
+        self._callbacks = Callbacks()
+        self._subscribers: list[Callable[[Any], object]] = []
+
+    def _multi_callable(self, method: Method, *, sends_many: bool) -> Any:
+        if sends_many:
+            return (_StreamStream if method.gets_many else _StreamUnary)(self, method)
+        return (_UnaryStream if method.gets_many else _UnaryUnary)(self, method)
+
+    def _start(
+        self, method: Method, timeout: float | None, metadata: Any
+    ) -> tuple[ClientEnd, RpcCall]:
+        __tracebackhide__ = True
+        if self._state is grpc.ChannelConnectivity.SHUTDOWN:
+            raise ValueError("Cannot invoke RPC on closed channel!")
+        end = self._open_call(method, timeout, metadata)
+        self._calls = [each for each in self._calls if not each.has_ended()] + [end]
+        return end, RpcCall(end, self._callbacks)
 
     def subscribe(self, callback: Callable[[Any], object], try_to_connect: bool = False) -> None:
-        """Report that it is connected."""
-        callback(grpc.ChannelConnectivity.READY)
+        """Pass the connectivity to a function, now and when it changes."""
+        states = [self._state]
+        if try_to_connect and self._state is grpc.ChannelConnectivity.IDLE:
+            self._connect()
+            states.append(self._state)
+        self._subscribers.append(callback)
+        _deliver([partial(callback, each) for each in states])
 
     def unsubscribe(self, callback: Callable[[Any], object]) -> None:
-        """Do nothing, since it reports no changes."""
+        """Stop passing the connectivity to a function."""
+        if callback in self._subscribers:
+            self._subscribers.remove(callback)
+
+    def _report_state(self) -> None:
+        if self._subscribers:
+            _deliver([partial(each, self._state) for each in self._subscribers])
 
     def close(self) -> None:
-        """Cancel its calls."""
-        self._close()
+        """End its calls."""
+        self._state = grpc.ChannelConnectivity.SHUTDOWN
+        for end in self._calls:
+            if not end.has_ended():
+                end.end(_CHANNEL_CLOSED)
 
     def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_: object) -> None:
-        self._close()
+        self.close()
+
+
+def _deliver(callbacks: list[Callable[[], object]]) -> None:
+    """Use a thread, as grpcio does, unless the caller is outside a procedure's code."""
+
+    def run() -> None:
+        for callback in callbacks:
+            run_callback(callback)
+
+    runtime = present_runtime()
+    if runtime is not None and runtime.controls(sys._getframe()):
+        runtime.start(run)
+    else:
+        run()
 
 
 class _MultiCallable:
-    """A method of a stub."""
+    """A method of a stub. The other arguments of a call make no difference without a network."""
 
-    def __init__(self, channel: Channel, method: Method, sends_many: bool, gets_many: bool) -> None:
-        self._start = partial(channel.start, method)
-        self._sends_many = sends_many
-        self._gets_many = gets_many
+    def __init__(self, channel: Channel, method: Method) -> None:
+        self._start = partial(channel._start, method)
 
-    def future(
-        self, request: Any, timeout: float | None = None, metadata: Any = None, *_: Any, **__: Any
+    def _send_one(
+        self,
+        request: Any,
+        timeout: float | None = None,
+        metadata: Any = None,
+        credentials: object = None,
+        wait_for_ready: bool | None = None,
+        compression: object = None,
     ) -> RpcCall:
-        end = self._start(timeout, metadata)
-        requests = request if self._sends_many else [request]
-        if isinstance(requests, LIST_ITERATORS):
-            _send_all(end, requests)
+        __tracebackhide__ = True
+        end, call = self._start(timeout, metadata)
+        _send_all(end, iter([request]))
+        if end.status == _NOT_SERIALIZED:
+            raise call
+        return call
+
+    def _send_many(
+        self,
+        request_iterator: Iterator[Any],
+        timeout: float | None = None,
+        metadata: Any = None,
+        credentials: object = None,
+        wait_for_ready: bool | None = None,
+        compression: object = None,
+    ) -> RpcCall:
+        __tracebackhide__ = True
+        end, call = self._start(timeout, metadata)
+        if isinstance(request_iterator, LIST_ITERATORS):
+            _send_all(end, request_iterator)
         else:
-            end.runtime.start(partial(_send_all, end, requests))
-        return RpcCall(end)
+            end.runtime.start(partial(_send_all, end, request_iterator))
+        return call
+
+
+class _GetsOne(_MultiCallable):
+    future: Callable[..., RpcCall]
 
     def with_call(self, *args: Any, **options: Any) -> tuple[Any, RpcCall]:
         __tracebackhide__ = True
@@ -106,77 +148,39 @@ class _MultiCallable:
 
     def __call__(self, *args: Any, **options: Any) -> Any:
         __tracebackhide__ = True
-        call = self.future(*args, **options)
-        return call if self._gets_many else call.result()
+        return self.future(*args, **options).result()
 
 
-CALLS_USERS_FUNCTIONS = True
-"""An iterator of requests is the library's code, so its waits are simulated."""
+class _UnaryUnary(_GetsOne, grpc.UnaryUnaryMultiCallable):  # type: ignore[misc]
+    future = _MultiCallable._send_one
 
 
-def _send_all(end: ClientEnd, requests: Iterable[Any]) -> None:
-    for request in requests:
-        if end.status is not None:
+class _StreamUnary(_GetsOne, grpc.StreamUnaryMultiCallable):  # type: ignore[misc]
+    future = _MultiCallable._send_many
+
+
+class _UnaryStream(_MultiCallable, grpc.UnaryStreamMultiCallable):  # type: ignore[misc]
+    __call__ = _MultiCallable._send_one
+
+
+class _StreamStream(_MultiCallable, grpc.StreamStreamMultiCallable):  # type: ignore[misc]
+    __call__ = _MultiCallable._send_many
+
+
+def _send_all(end: ClientEnd, requests: Iterator[Any]) -> None:
+    """Like grpcio, take an iterator and no other iterable, such as a list."""
+    __tracebackhide__ = True
+    while not end.has_ended():
+        failure = _NOT_ITERATED
+        try:
+            request = next(requests)
+            failure = _NOT_SERIALIZED
+            size = len(end.method.serialize(request))
+        except StopIteration:
+            end.finish_sending()
             return
-        end.send(request)
-    end.send(None)
-
-
-@grpc.Call.register
-class RpcCall(grpc.RpcError):  # type: ignore[misc]
-    """As in grpcio, a call is also its future, the iterator of its responses, and its error."""
-
-    def __init__(self, end: ClientEnd) -> None:
-        super().__init__()
-        self._end = end
-        self._response: Any = None
-
-    def __str__(self) -> str:
-        return f"status = {self.code()}, details = {self.details()!r}"
-
-    debug_error_string = __str__
-
-    def __iter__(self) -> Iterator[Any]:
-        return self
-
-    def __next__(self) -> Any:
-        __tracebackhide__ = True
-        end = self._end
-        end.runtime.wait(end.has_news, end.seconds_left)
-        if (response := end.take()) is not None:
-            return response
-        if end.status == OK:
-            raise StopIteration
-        raise self
-
-    def result(self, timeout: float | None = None) -> Any:
-        __tracebackhide__ = True
-        if self._response is None:
-            if timeout is not None and not self._end.runtime.wait(self._end.has_news, timeout):
-                raise grpc.FutureTimeoutError
-            self._response = next(self)
-            self._end.end(OK)
-        return self._response
-
-    def cancel(self) -> bool:
-        return self._end.end(CANCELLED)
-
-    def cancelled(self) -> bool:
-        return self._end.status == CANCELLED
-
-    def done(self) -> bool:
-        return self._end.has_news()
-
-    def is_active(self) -> bool:
-        return self._end.status is None
-
-    def code(self) -> Any:
-        return self._end.status and grpc.StatusCode[self._end.status.code]
-
-    def details(self) -> str | None:
-        return None if self._end.status is None else self._end.status.message
-
-    def initial_metadata(self) -> tuple[()]:
-        return ()
-
-    trailing_metadata = initial_metadata
+        except Exception as error:
+            log_or_raise(error, failure.message)
+            end.end(failure)
+        else:
+            end.send(request, size)

@@ -25,7 +25,7 @@ def patch_grpc(patches: Patches) -> None:
 
 def _intercepting(real_class: type[Any]) -> type[Any]:
     class Channel(real_class):  # type: ignore[misc]
-        def __new__(cls, target: str, _options: Any, credentials: Any, *others: Any) -> Any:
+        def __new__(cls, target: str, options: Any, credentials: Any, *others: Any) -> Any:
             __tracebackhide__ = True
             if not all(map(is_server_address, addresses_in(target))):
                 return object.__new__(cls)
@@ -33,16 +33,16 @@ def _intercepting(real_class: type[Any]) -> type[Any]:
                 _refuse("TLS", "connect without certificates")
             if any(others[1:]):
                 _refuse("an interceptor of grpc.aio", "create the channel without one")
-            return _simulated_channel(is_async=".aio." in real_class.__module__)
+            return _simulated_channel(options, is_async=".aio." in real_class.__module__)
 
     return Channel
 
 
-def _simulated_channel(*, is_async: bool) -> Any:
+def _simulated_channel(options: Any, *, is_async: bool) -> Any:
     from wavetank.stateful.libraries.grpc_aio_channels import AsyncChannel
     from wavetank.stateful.libraries.grpc_channels import Channel
 
-    return AsyncChannel() if is_async else Channel()
+    return AsyncChannel(options) if is_async else Channel(options)
 
 
 def _refuse(feature: str, advice: str) -> None:
