@@ -5,14 +5,16 @@ import socket
 import sys
 from contextlib import closing
 from pathlib import Path
+from urllib.error import HTTPError
 from urllib.parse import urlsplit
+from urllib.request import urlopen
 
 import pytest
 from hypothesis.stateful import rule
 
 from tests.stateful.apps import run_test
 from tests.stateful.concurrency import machines
-from tests.stateful.concurrency.machines import failure_of, replays, summary_of
+from tests.stateful.concurrency.machines import failure_of, machine_of, replays, summary_of
 from tests.stateful.libraries.machines import CONFIG_MAPS, Etcd, Kube, request
 from wavetank.core.errors import BadInput
 from wavetank.stateful import procedure
@@ -113,6 +115,26 @@ def test_an_own_attribute_wins_and_leaves_the_model_as_it_is():
 def test_a_test_without_an_accepted_request_is_undecided(body, cause):
     with pytest.raises(NothingTested, match=cause):
         summary_of(body, Etcd)
+
+
+def asserts_status(self):
+    status, _ = self.send("DELETE", f"{CONFIG_MAPS}/old")
+    assert status == 404
+
+
+def expects_error(self):
+    with pytest.raises(HTTPError):
+        urlopen(f"{self.api_url}{CONFIG_MAPS}/old")
+
+
+@pytest.mark.parametrize("body", [asserts_status, expects_error])
+def test_a_refusal_that_a_procedure_expects_is_no_empty_test(body):
+    summary_of(body, Kube)
+
+
+def test_a_plain_test_whose_only_request_is_refused_passes(tank_simulation):
+    machine = machine_of(lambda self: self.send("DELETE", f"{CONFIG_MAPS}/old"), Kube)
+    assert tank_simulation(machine=machine).go()[0] == 404
 
 
 def test_a_write_that_is_always_invalid_gets_a_warning():

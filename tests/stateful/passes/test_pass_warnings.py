@@ -185,6 +185,10 @@ PLAIN_TESTS = {
     "cluster.kubectl.set_image('db', 'db:v1')": (PASSES, ""),
     "assert not cluster.kubectl.set_image('db', 'db:v1')": (PASSES, ""),
     "cluster.run_until(lambda: False, within=1)": (FAILS, ENDS_WITH_WAIT),
+    "def expect(value): assert value\nexpect(not cluster.run_until(lambda: False, within=1))": (
+        PASSES,
+        "",
+    ),
     "def wait():\n    cluster.run_until(lambda: False, within=1)\nwait()": (FAILS, ENDS_WITH_WAIT),
     "cluster.kubectl.set_image('db', 'db:v1-bad')\n"
     "cluster.kubectl.rollout_status('db', timeout=9)": (FAILS, ENDS_WITH_WAIT),

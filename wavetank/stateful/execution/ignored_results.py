@@ -13,7 +13,13 @@ from typing import TYPE_CHECKING, Any
 from wavetank.core.modules.imported_files import is_users_module
 from wavetank.invariants.invariant import is_user_declared
 from wavetank.stateful.pass_warnings import PLAIN_TEST_ATTRIBUTE, leave_undecided
-from wavetank.stateful.user_code.user_source import function_at, last_name, parse_file, users_frame
+from wavetank.stateful.user_code.user_source import (
+    function_at,
+    is_result_used,
+    last_name,
+    parse_file,
+    users_frame,
+)
 
 if TYPE_CHECKING:
     from wavetank.stateful.execution.execution import Execution
@@ -71,7 +77,7 @@ def _is_last_statement(frame: FrameType, line: int) -> bool:
     if function is None:
         return False
     last = function.body[-1]
-    return isinstance(last, ast.Expr) and _has_line([last], line)
+    return isinstance(last, ast.Expr) and _has_line([last], line) and not is_result_used(frame)
 
 
 def _handler_of_assertion(file: str, line: int) -> ast.ExceptHandler | None:

@@ -13,9 +13,10 @@ from wavetank.stateful.calls.call_records import CallRecord
 from wavetank.stateful.calls.concurrency.peers import Peer
 from wavetank.stateful.clients.network import Request, events_get_through, exchange
 from wavetank.stateful.execution.execution import Execution
-from wavetank.stateful.pass_warnings import NO_ACCEPTED_REQUEST, Unreached, note_gap
+from wavetank.stateful.pass_warnings import NO_ACCEPTED_REQUEST, Unreached, is_plain_test
 from wavetank.stateful.runtime.callers import NotSimulated
 from wavetank.stateful.user_code.call_sites import CallName
+from wavetank.stateful.user_code.statements import expects_refusal
 
 T = TypeVar("T")
 
@@ -109,12 +110,23 @@ class Calls:
         return outcome
 
     def note_answer(self, request: str, outcome: Outcome[Any]) -> None:
-        """Record the server's answer to a request about its data. One must be accepted."""
-        cause = "" if outcome else f"no request of a library was accepted: {request}: {outcome}"
+        """Record the server's answer to a request about its data. One must be as intended."""
         gaps = self.execution.gaps
-        if gaps.get(NO_ACCEPTED_REQUEST) != "":
-            gaps.pop(NO_ACCEPTED_REQUEST, None)
-            note_gap(gaps, NO_ACCEPTED_REQUEST, cause and Unreached(cause))
+        if gaps.get(NO_ACCEPTED_REQUEST) == "":
+            return
+        if outcome or self._is_refusal_expected():
+            gaps[NO_ACCEPTED_REQUEST] = ""
+        else:
+            cause = f"no request of a library was accepted: {request}: {outcome}"
+            gaps[NO_ACCEPTED_REQUEST] = Unreached(cause)
+
+    def _is_refusal_expected(self) -> bool:
+        """A plain test has one run, and passes only if its code is content with the answer."""
+        if is_plain_test(self.execution.machine):
+            return True
+        assert self._rule_run.runtime is not None
+        lines = self._rule_run.runtime.origin(sys._getframe()).lines
+        return any(expects_refusal(each.file, each.number) for each in lines)
 
     def refuse(self, feature: str, advice: str) -> NoReturn:
         """End the test, because a library needs something that is not simulated."""

@@ -8,10 +8,12 @@ import sysconfig
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import lru_cache
-from inspect import unwrap
+from inspect import isfunction, unwrap
+from itertools import chain
 from types import FrameType
 from typing import Any
 
+from wavetank.stateful.user_code.call_sites import is_users_file
 from wavetank.stateful.user_code.user_source import (
     function_at,
     last_name,
@@ -82,11 +84,19 @@ def only_records(function: Callable[..., Any]) -> bool:
 
 @lru_cache(maxsize=256)
 def has_check(function: Callable[..., Any]) -> bool:
-    """Return whether a function, or one of its module that it calls, has an assertion."""
+    """Return whether a function, or a helper of the user's that it calls, has an assertion."""
+    nodes = _nodes_of(function)
+    variables = getattr(unwrap(function), "__globals__", {})
+    values = (variables.get(each.id) for each in nodes if isinstance(each, ast.Name))
+    helpers = {e for e in values if isfunction(e) and is_users_file(e.__code__.co_filename)}
+    return any(map(is_check, chain(nodes, *map(_nodes_of, helpers))))
+
+
+def _nodes_of(function: Callable[..., Any]) -> list[ast.AST]:
+    """Return those of a function, and of the functions of its module that it calls."""
     code = getattr(unwrap(function), "__code__", None)
     definition = code and function_at(code.co_filename, code.co_firstlineno)
-    nodes = with_called_functions(code.co_filename, definition) if code and definition else ()
-    return any(map(is_check, nodes))
+    return list(with_called_functions(code.co_filename, definition)) if code and definition else []
 
 
 def is_check(node: ast.AST) -> bool:
