@@ -10,9 +10,7 @@ from collections.abc import Callable
 from contextlib import ExitStack, suppress
 from functools import cached_property
 from math import inf
-from pathlib import Path
 from threading import Thread
-from traceback import walk_tb
 from types import FrameType
 from typing import TYPE_CHECKING, Any, NoReturn, Self
 
@@ -24,7 +22,6 @@ from wavetank.core.interception.sockets import Sockets
 from wavetank.core.interception.thread_pools import ThreadPools
 from wavetank.core.interception.thread_state import ThreadStates, real_thread_id
 from wavetank.core.interception.threads import patch_threads
-from wavetank.core.modules.frames import package_of
 from wavetank.stateful.calls.concurrency.finalizers import silence_late_finalizers
 from wavetank.stateful.calls.concurrency.origins import Origin
 from wavetank.stateful.calls.concurrency.peers import ClientEnd, Peer
@@ -39,10 +36,9 @@ from wavetank.stateful.calls.concurrency.thread_owners import (
     note_imported_modules,
     possible_owners,
 )
-from wavetank.stateful.calls.failure_kinds import is_test_failure
+from wavetank.stateful.calls.concurrency.uncaught import AsyncioTasks, fails_test
 from wavetank.stateful.calls.user_clock import MONOTONIC_ORIGIN, patches_of_test
 from wavetank.stateful.runtime.callers import NotSimulated, is_called_by_user
-from wavetank.stateful.user_code.call_sites import is_users_file
 
 if TYPE_CHECKING:
     from wavetank.stateful.calls.rule_run import RuleRun
@@ -85,6 +81,7 @@ class Runtime(ExitStack):
         self._connections: list[ClientEnd] = []
         self._coroutines: dict[asyncio.Task[Any], Origin] = {}
         self._pools = ThreadPools(self)
+        self._asyncio_tasks: AsyncioTasks
         self._assertions: FailedAssertions
 
     def __enter__(self) -> Self:
@@ -101,7 +98,8 @@ class Runtime(ExitStack):
         patch_event_loops(patches, sockets)
         patch_process(self)
         patch_signals(self)
-        self._assertions = FailedAssertions(patches, self._counts_assertions)
+        self._asyncio_tasks = AsyncioTasks(patches, self._rule_run, self._counts_failures)
+        self._assertions = FailedAssertions(patches, self._asyncio_tasks, self._counts_failures)
         return self
 
     def note_work(self, cost: int) -> None:
@@ -166,6 +164,7 @@ class Runtime(ExitStack):
         """Remember the lines that have created a task of asyncio."""
         if real_thread_id() == self._real_thread and self._rule_run.has_process:
             self._coroutines[task] = self.origin(sys._getframe(1))
+            self._asyncio_tasks.add(task, sys._getframe(1))
 
     def wait(
         self,
@@ -205,7 +204,8 @@ class Runtime(ExitStack):
                 with suppress(SystemExit):
                     thread.run()
             except Exception as error:
-                self._handle_error_of(thread, error)
+                if fails_test(error, "thread", self._rule_run):
+                    raise
             finally:
                 on_end()
                 if scheduler.present.is_ending or self._rule_run.is_stopped:
@@ -214,24 +214,6 @@ class Runtime(ExitStack):
         self._rule_run.note_wait(caller)
         self.note_work(THREAD_COST)
         scheduler.start_thread(thread, run, self.origin(caller))
-
-    def _handle_error_of(self, thread: Thread, error: Exception) -> None:
-        """An error in the user's function fails the test. A library's thread only ends."""
-        __tracebackhide__ = True
-        entry = error.__traceback__
-        while entry is not None and package_of(entry.tb_frame) in ("wavetank", "threading"):
-            entry = entry.tb_next
-        if entry is None or is_users_file(entry.tb_frame.f_code.co_filename):
-            raise error
-        if isinstance(error, AssertionError) or not is_test_failure(error):
-            raise error
-        library = package_of(entry.tb_frame)
-        raised = type(error).__name__  # its message may have a secret
-        frames = [each for each in walk_tb(entry) if package_of(each[0]) == library]
-        frame, line = frames[-1]
-        position = f"{Path(frame.f_code.co_filename).name}:{line}"
-        problem = f"has a thread of {library} that can end with {raised} at {position}"
-        self._rule_run.warn(f"{raised} of {library}", problem)
 
     # Connections.
 
@@ -262,11 +244,11 @@ class Runtime(ExitStack):
 
     # Failures.
 
-    def _counts_assertions(self) -> bool:
+    def _counts_failures(self) -> bool:
         if real_thread_id() != self._real_thread or not self._rule_run.is_in_own_code:
             return False
         clients = self._rule_run.running_clients
-        return bool(self.network.servers) if clients is None else not clients.present.is_ending
+        return not (self._rule_run.is_stopped or (clients and clients.present.is_ending))
 
     def raise_if_swallowed(self) -> None:
         """End the run if a library has caught a failed assertion, and gone on."""
@@ -276,7 +258,9 @@ class Runtime(ExitStack):
 
     def hidden_failure(self) -> BaseException | None:
         """Return an error that the user's code has not seen, and that explains any later one."""
-        return self._assertions.take_unhandled(self._coroutines)
+        swallowed = self._assertions.take_unhandled()
+        unretrieved = self._asyncio_tasks.take_failure()
+        return unretrieved if swallowed is None else swallowed
 
     def end_process(self) -> None:
         """Let go of the connections, pools and loops of a procedure whose tasks have ended."""
