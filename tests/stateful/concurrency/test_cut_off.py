@@ -89,7 +89,7 @@ def outcomes(call, base=Etcd, cut_off=30):
     def go(self):
         def client():
             began = time.time()
-            found.add((bool(call(self)), time.time() - began))
+            found.add((bool(call(self)), round(time.time() - began, 3)))
 
         self.concurrently(client, pause=0, cut_off=cut_off)
 
@@ -136,7 +136,7 @@ def test_the_clients_of_a_control_plane_time_out_too():
             for name, call in calls.items():
                 began = time.time()
                 if not call():
-                    found[name].add(time.time() - began)
+                    found[name].add(round(time.time() - began, 3))
                     return
 
         self.concurrently(client, pause=0, cut_off=30)

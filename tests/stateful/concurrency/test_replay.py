@@ -105,7 +105,7 @@ class Window(Etcd):
             etcd.get("other")
         began = time.monotonic()
         is_open = any(each.value for each in etcd.get("door").kvs)
-        assert not (is_open and time.monotonic() > began)
+        assert not (is_open and time.monotonic() > began + 0.001)
 
     @procedure
     def go(self):

@@ -179,7 +179,7 @@ def test_no_timeout_expires_while_a_real_thread_works_on_the_result(where, real_
         real_pool.submit(lambda: replies.put(slowly("a")))
         first = replies.get(timeout=10)
         second = real_pool.submit(slowly, "b").result(timeout=10)
-        return first, second, time.monotonic() - began
+        return first, second, round(time.monotonic() - began, 3)
 
     assert once(where(go)) == ("a", "b", 0)
 

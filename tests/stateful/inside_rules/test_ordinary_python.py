@@ -1,6 +1,5 @@
 """A procedure may be written like a script: with exits, results, handlers and loops."""
 
-import secrets
 import sys
 import time
 from contextlib import suppress
@@ -41,10 +40,10 @@ def machine_with(base, monkeypatch):
     return make
 
 
-def test_a_random_name_leaves_the_test_undecided(machine_with):
+def test_a_name_that_differs_in_each_run_leaves_the_test_undecided(machine_with):
     def steps(self):
         self.kubectl.cordon("n1")
-        self.kubectl.add_node(f"pool-{secrets.token_hex(3)}")
+        self.kubectl.add_node(f"pool-{time.process_time_ns()}")
 
     with pytest.raises(NothingTested, match=r"not repeat itself.*call 2 was kubectl.add_node\("):
         run_test(machine_with(steps, lost_replies=True))

@@ -196,7 +196,7 @@ def test_a_request_meets_the_faults_of_its_machine():
     def write(self):
         began = time.monotonic()
         assert self.put("a", "1") == 200
-        assert time.monotonic() == began
+        assert time.monotonic() - began < 0.001
 
     assert "crashes" in brief(failure_of(write, Crashing), "Calls")
 

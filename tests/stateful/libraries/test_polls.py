@@ -64,7 +64,7 @@ def seconds_of(where, work):
         assert self.etcd_url
         began = time.monotonic()
         where(self, partial(work, self))
-        return time.monotonic() - began
+        return round(time.monotonic() - began, 3)
 
     return once(go, Etcd)
 

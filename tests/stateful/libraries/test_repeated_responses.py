@@ -81,7 +81,7 @@ def test_each_try_has_its_own_time_and_version_but_only_two_are_decoded(library,
         began = time.monotonic()
         versions = set()
         for attempt in range(POLLS):
-            assert time.monotonic() - began == 2 * attempt
+            assert round(time.monotonic() - began, 3) == 2 * attempt
             version = list_pods(self, library).metadata.resource_version
             assert version == self.send("GET", PODS)[1]["metadata"]["resourceVersion"]
             versions.add(version)

@@ -3,20 +3,29 @@
 from __future__ import annotations
 
 import datetime
-import gc
 import sys
 import time
 from collections.abc import Callable
 from importlib import import_module
 from math import inf
 from numbers import Real
-from types import BuiltinFunctionType, FrameType
+from types import FrameType
 from typing import Any, Protocol
 
-from wavetank.core.interception.patches import BuiltInFunction, Patches
+from wavetank.core.interception.built_ins import BuiltInFunction, original_function
+from wavetank.core.interception.patches import Patches
 
 WALL_CLOCKS = ("time", "time_ns")
 MONOTONIC_CLOCKS = ("monotonic", "monotonic_ns", "perf_counter", "perf_counter_ns")
+
+_DATE_TEXTS = ("ctime", "asctime")
+_CLOCKS_BY_ID = tuple(e for e in ("clock_gettime", "clock_gettime_ns") if hasattr(time, e))
+
+_MONOTONIC_IDS = frozenset(
+    getattr(time, f"CLOCK_{name}")
+    for name in ("MONOTONIC", "MONOTONIC_RAW", "BOOTTIME", "UPTIME", "UPTIME_RAW")
+    if hasattr(time, f"CLOCK_{name}")
+)
 
 
 class Clock(Protocol):
@@ -32,19 +41,17 @@ class Clock(Protocol):
         """Let that many seconds pass."""
 
 
-def _original(name: str) -> Any:
-    """Return a function of ``time``, even if a mock has taken its place by now."""
-    if getattr(function := getattr(time, name), "__self__", None) is time:
-        return function
-    found = (each for each in gc.get_referrers(time) if isinstance(each, BuiltinFunctionType))
-    return next(each for each in found if each.__name__ == name)
-
-
 class _TimeFunctions:
     """The functions of ``time``, kept where freezegun does not look for them."""
 
-    originals = {name: _original(name) for name in ("sleep", *WALL_CLOCKS, *MONOTONIC_CLOCKS)}
-    built_in = {name: BuiltInFunction(_original(name)) for name in ("sleep", *MONOTONIC_CLOCKS)}
+    originals = {
+        name: original_function(time, name)
+        for name in ("sleep", "localtime", *WALL_CLOCKS, *MONOTONIC_CLOCKS)
+    }
+    built_in = {
+        name: BuiltInFunction(original_function(time, name))
+        for name in ("sleep", *MONOTONIC_CLOCKS, *_DATE_TEXTS, *_CLOCKS_BY_ID)
+    }
 
 
 real_sleep = _TimeFunctions.built_in["sleep"].real
@@ -97,6 +104,7 @@ def patch_clocks(patches: Patches, clock_for: Callable[[FrameType], Clock | None
         patches.redirect(_TimeFunctions.built_in[name], monotonic_reader(name))
     if not is_frozen_by_freezegun():  # time-machine refuses to start then
         _patch_wall_clock(patches, clock_for)
+        _patch_derived_functions(patches, clock_for)
 
 
 def _patch_wall_clock(patches: Patches, clock_for: Callable[[FrameType], Clock | None]) -> None:
@@ -111,3 +119,32 @@ def _patch_wall_clock(patches: Patches, clock_for: Callable[[FrameType], Clock |
 
     traveller = patches.enter_context(time_machine.travel(0, tick=False))
     traveller.time_ns = read_wall_clock
+
+
+def _patch_derived_functions(
+    patches: Patches, clock_for: Callable[[FrameType], Clock | None]
+) -> None:
+    """Redirect what time-machine leaves real. It must have started, as it changes some of these."""
+    originals = _TimeFunctions.originals
+    built_in = _TimeFunctions.built_in
+
+    def ctime(seconds: Any = None, /) -> Any:
+        return built_in["ctime"].real(originals["time"]() if seconds is None else seconds)
+
+    def asctime(*date: Any) -> Any:
+        return built_in["asctime"].real(*(date or [originals["localtime"]()]))
+
+    def reader_by_id(name: str) -> Callable[[int], Any]:
+        monotonic = originals[name.replace("clock_gettime", "monotonic")]
+
+        def read(clock_id: int, /) -> Any:
+            __tracebackhide__ = True
+            is_simulated = clock_id in _MONOTONIC_IDS and clock_for(sys._getframe()) is not None
+            return monotonic() if is_simulated else built_in[name].real(clock_id)
+
+        return read
+
+    patches.redirect(built_in["ctime"], ctime)
+    patches.redirect(built_in["asctime"], asctime)
+    for name in _CLOCKS_BY_ID:
+        patches.redirect(built_in[name], reader_by_id(name))

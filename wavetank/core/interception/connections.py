@@ -10,6 +10,7 @@ class BufferedConnection(ABC):
     """A connection to the simulated server at ``address``. A subclass decides how bytes travel.
 
     ``received`` holds unread bytes, and ``on_change`` is called when it or ``has_ended`` changes.
+    Another thread may call it, so it must wake an event loop with ``call_soon_threadsafe``.
     If the connection has broken, a reader gets its ``error`` after those bytes.
     """
 

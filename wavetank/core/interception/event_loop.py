@@ -11,7 +11,6 @@ import asyncio
 import socket
 import sys
 import warnings
-from asyncio import Future
 from collections.abc import Callable
 from functools import partial
 from itertools import count
@@ -19,48 +18,28 @@ from math import ulp
 from selectors import SelectorKey, SelectSelector
 from types import ModuleType
 from typing import Any
-from weakref import WeakSet
+from weakref import WeakKeyDictionary
 
 from wavetank.core.interception.clocks import real_monotonic
+from wavetank.core.interception.ordering import (
+    Deadline,
+    NumberedFuture,
+    NumberedTask,
+    move_timers,
+    patch_ordering,
+)
 from wavetank.core.interception.patches import Patches
 from wavetank.core.interception.polling import select_keys
 from wavetank.core.interception.sockets import Sockets, detach
 from wavetank.core.interception.transport import MemoryTransport
 
 
-class _Numbered:
-    """An object hashed by creation order, so set order does not depend on memory addresses."""
-
-    def __init__(self, number: int, *args: Any, **more: Any) -> None:
-        self._number = number
-        super().__init__(*args, **more)
-
-    def __hash__(self) -> int:
-        return self._number
-
-
-class NumberedFuture(_Numbered, asyncio.Future[Any]):
-    """A future hashed by creation order."""
-
-
-class NumberedTask(_Numbered, asyncio.Task[Any]):
-    """A task hashed by creation order."""
-
-
 class DeterministicEventLoop(asyncio.SelectorEventLoop):
-    """An event loop on which memory addresses do not affect a run."""
+    """An event loop that simulated code has created. Its selector accepts any descriptor."""
 
     def __init__(self) -> None:
-        self._numbers = count(1)
         self._is_abandoned = False
         super().__init__(SelectSelector())
-        self.set_task_factory(
-            lambda loop, work, **more: NumberedTask(next(self._numbers), work, loop=loop, **more)
-        )
-
-    def create_future(self) -> Future[Any]:
-        """Return a future whose position in a set is the same in every run."""
-        return NumberedFuture(next(self._numbers), loop=self)
 
     def abandon(self) -> None:
         """Report no more errors, except while it runs, since its simulated process has ended."""
@@ -72,13 +51,27 @@ class DeterministicEventLoop(asyncio.SelectorEventLoop):
             super().call_exception_handler(context)
 
 
+class _LoopState:
+    """Numbers the futures of a simulated loop, and knows whether a thread has woken it."""
+
+    def __init__(self) -> None:
+        self.is_woken = False
+        self._numbers = count(1)
+
+    def new_future(self, loop: Any) -> NumberedFuture:
+        return NumberedFuture(next(self._numbers), loop=loop)
+
+    def new_task(self, loop: Any, work: Any, **options: Any) -> NumberedTask:
+        return NumberedTask(next(self._numbers), work, loop=loop, **options)
+
+
 class _SimulatedLoops:
     """The patched methods of event loops. Each gets the ``real`` one that it replaces."""
 
     def __init__(self, sockets: Sockets) -> None:
         self._sockets = sockets
         self._threads = sockets.threads
-        self._loops: WeakSet[Any] = WeakSet()
+        self._loops: WeakKeyDictionary[Any, _LoopState] = WeakKeyDictionary()
 
     def patch(self, patches: Patches) -> None:
         """Patch all loops, also those that exist already."""
@@ -87,6 +80,8 @@ class _SimulatedLoops:
             asyncio.SelectorEventLoop,
             time=self._time,
             run_forever=self._run_forever,
+            call_at=self._call_at,
+            create_future=self._create_future,
             create_task=self._create_task,
             getaddrinfo=self._getaddrinfo,
             create_connection=self._create_connection,
@@ -101,13 +96,16 @@ class _SimulatedLoops:
             return True
         if loop.is_running() or not self._threads.controls(sys._getframe(1)):
             return False
-        self._loops.add(loop)
+        self._loops[loop] = state = _LoopState()
+        if loop.get_task_factory() is None:
+            loop.set_task_factory(state.new_task)
         if loop._scheduled:
             _shift_timers(loop, self._threads.monotonic() - real_monotonic())
         return True
 
     def _release(self, loop: Any) -> None:
-        self._loops.remove(loop)
+        if self._loops.pop(loop).new_task == loop.get_task_factory():
+            loop.set_task_factory(None)
         if loop._scheduled:
             _shift_timers(loop, real_monotonic() - self._threads.monotonic())
 
@@ -116,7 +114,17 @@ class _SimulatedLoops:
             self._release(loop)
 
     def _time(self, real: Any, loop: Any) -> Any:
-        return self._threads.monotonic() if self._adopt(loop) else real(loop)
+        """The loop's own reads take no step, so that equal delays end together."""
+        if not self._adopt(loop):
+            return real(loop)
+        caller = sys._getframe(2)
+        is_own = caller.f_globals.get("__package__") in ("asyncio", __package__)
+        return float(self._threads.monotonic(None if is_own else caller))
+
+    def _call_at(self, real: Any, loop: Any, when: Any, *arguments: Any, **options: Any) -> Any:
+        if isinstance(when, int | float) and self._adopt(loop):
+            when = Deadline(when)
+        return real(loop, when, *arguments, **options)
 
     def _run_forever(self, real: Any, loop: Any) -> None:
         __tracebackhide__ = True
@@ -131,26 +139,41 @@ class _SimulatedLoops:
             real(loop)
 
     def _select(self, loop: Any, timeout: float | None) -> list[tuple[SelectorKey, int]]:
-        """Wait until the loop has a callback to run, or one of its descriptors is ready."""
+        """Wait until the loop is woken, or one of its descriptors is ready.
+
+        As in CPython, a callback that another thread adds with ``call_soon`` does not wake it.
+        """
         __tracebackhide__ = True
+        state = self._loops[loop]
+
+        def is_woken() -> bool:
+            return bool(loop._ready) and (state.is_woken or timeout == 0)
+
         waking = loop._ssock.fileno()
         keys = (key for key in loop._selector.get_map().values() if key.fd != waking)
-        wait = partial(self._sockets.wait_for, timeout=timeout, is_woken=lambda: loop._ready)
-        return select_keys(keys, wait)
+        wait = partial(self._sockets.wait_for, timeout=timeout, is_woken=is_woken)
+        events = select_keys(keys, wait)
+        state.is_woken = False
+        return events
 
     def _write_to_self(self, real: Any, loop: Any) -> None:
-        """The scheduler sees callbacks from other threads without being woken."""
-        if loop not in self._loops:
+        if (state := self._loops.get(loop)) is None:
             real(loop)
+        else:
+            state.is_woken = True
 
     def _add_signal_handler(self, real: Any, loop: Any, *arguments: Any, **options: Any) -> None:
         """Simulated code gets no signals."""
         if not self._adopt(loop):
             real(loop, *arguments, **options)
 
+    def _create_future(self, real: Any, loop: Any) -> Any:
+        return self._loops[loop].new_future(loop) if self._adopt(loop) else real(loop)
+
     def _create_task(self, real: Any, loop: Any, coro: Any, **options: Any) -> Any:
+        is_simulated = self._adopt(loop)
         task = real(loop, coro, **options)
-        if self._adopt(loop):
+        if is_simulated:
             self._threads.note_task(task)
         return task
 
@@ -200,15 +223,13 @@ class _SimulatedLoops:
 
 
 def _shift_timers(loop: Any, seconds: float) -> None:
-    for timer in loop._scheduled:  # that stays a heap
-        timer._when += seconds
+    move_timers(loop, lambda when: when + seconds)
 
 
 def defer_timers(loop: Any, seconds: float) -> None:
     """Let no timer of a loop fire within that many seconds."""
     earliest = loop.time() + seconds
-    for timer in loop._scheduled:  # that stays a heap
-        timer._when = max(timer._when, earliest)
+    move_timers(loop, lambda when: max(when, earliest))
 
 
 def uvloop_stand_ins() -> dict[str, Any]:
@@ -249,6 +270,7 @@ def patch_event_loops(patches: Patches, sockets: Sockets) -> None:
         return DeterministicEventLoop() if is_simulated else real_factory()
 
     _SimulatedLoops(sockets).patch(patches)
+    patch_ordering(patches, sockets.threads)
     patches.set(policy, _loop_factory=new_loop, _local=type(policy._local)())
     patches.replace(asyncio, set_event_loop_policy=lambda real, policy: None)  # as that of uvloop
     if "uvloop" in sys.modules:

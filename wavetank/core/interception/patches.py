@@ -1,12 +1,7 @@
-"""Changes attributes, built-in types and built-in functions, and undoes the changes.
-
-Python has no API for the last two. As in time-machine, the change is made to CPython's own
-structures.
-"""
+"""Changes attributes, built-in types and built-in functions, and undoes the changes."""
 
 from __future__ import annotations
 
-import ctypes
 import gc
 import sys
 from collections import defaultdict
@@ -14,90 +9,16 @@ from collections.abc import Callable
 from contextlib import ExitStack
 from functools import partial
 from traceback import walk_stack
-from types import BuiltinFunctionType, FrameType, ModuleType
+from types import BuiltinFunctionType, FrameType
 from typing import Any, TypeAlias
+
+from wavetank.core.interception.built_ins import BuiltInFunction as BuiltInFunction
+from wavetank.core.interception.built_ins import look_up_initializer, note_type_modified
 
 _ABSENT = object()
 
 _IMMUTABLE_TYPE = 1 << 8
 """``Py_TPFLAGS_IMMUTABLETYPE``."""
-
-_TRAMPOLINES = {0x1: "PyObject_CallObject", 0x4: "PyObject_CallObject", 0x8: "PyObject_CallOneArg"}
-"""For ``METH_VARARGS``, ``METH_NOARGS`` and ``METH_O``, a C function of that signature which calls
-its ``self`` with the arguments.
-"""
-
-_type_modified = ctypes.PYFUNCTYPE(None, ctypes.py_object)(("PyType_Modified", ctypes.pythonapi))
-_keep_forever = ctypes.PYFUNCTYPE(None, ctypes.py_object)(("Py_IncRef", ctypes.pythonapi))
-_new_function = ctypes.PYFUNCTYPE(ctypes.py_object, *[ctypes.c_void_p] * 3)(
-    ("PyCFunction_NewEx", ctypes.pythonapi)
-)
-
-
-class _MethodDefinition(ctypes.Structure):
-    """``PyMethodDef``."""
-
-    _fields_ = (
-        ("name", ctypes.c_void_p),
-        ("code", ctypes.c_void_p),
-        ("flags", ctypes.c_int),
-        ("doc", ctypes.c_void_p),
-    )
-
-
-class _Binding(ctypes.Structure):
-    """The first two fields of a ``PyCFunctionObject``."""
-
-    _fields_ = (("definition", ctypes.c_void_p), ("receiver", ctypes.c_void_p))
-
-
-class _Type(ctypes.Structure):
-    """``PyTypeObject``, with two of its slots. Every field before them takes one word."""
-
-    _fields_ = (
-        ("_before_init", ctypes.c_void_p * 37),
-        ("init", ctypes.c_void_p),
-        ("_before_vectorcall", ctypes.c_void_p * 12),
-        ("vectorcall", ctypes.c_void_p),
-    )
-
-
-class _Initialized:
-    """Its slot ``init`` has the C function that looks up ``__init__``, and calls it."""
-
-    def __init__(self) -> None:
-        pass
-
-
-class _Receiver(ModuleType):
-    """The ``self`` of a redirected function. As a module, it keeps the function's name."""
-
-
-class BuiltInFunction:
-    """A function of a module that is written in C. ``real`` is a copy, which no patch changes."""
-
-    def __init__(self, function: Callable[..., Any]) -> None:
-        self._slot = (_Binding * 1).from_address(id(function) + object.__basicsize__)
-        self._original = _Binding.from_buffer_copy(self._slot)
-        self.real = _new_function(self._original.definition, self._original.receiver, None)
-        original = _MethodDefinition.from_address(self._original.definition)
-        self._definition = _MethodDefinition.from_buffer_copy(original)
-        trampoline = getattr(ctypes.pythonapi, _TRAMPOLINES[original.flags])
-        self._definition.code = ctypes.cast(trampoline, ctypes.c_void_p)
-        self._receiver_class: Any = type("Receiver", (_Receiver,), {})
-        receiver = self._receiver_class(function.__module__)
-        _keep_forever(receiver)
-        self._redirected = _Binding(ctypes.addressof(self._definition), id(receiver))
-
-    def redirect(self, replacement: Callable[..., Any]) -> None:
-        """Make the function call the replacement. No other thread sees half of the change."""
-        self._receiver_class.__call__ = staticmethod(replacement)
-        self._slot[0] = self._redirected
-
-    def restore(self) -> None:
-        """Make it do its own work again."""
-        self._slot[0] = self._original
-
 
 _Replacements: TypeAlias = dict[str, Callable[..., Any]]
 
@@ -192,16 +113,12 @@ class Patches(ExitStack):
     def set_initializer(self, owner: type, initialize: Callable[..., None]) -> None:
         """Replace the ``__init__`` of a built-in type."""
         self.set(owner, __init__=initialize)
-        slots = _Type.from_address(id(owner))
-        self.callback(setattr, slots, "init", slots.init)
-        self.callback(setattr, slots, "vectorcall", slots.vectorcall)
-        slots.init = _Type.from_address(id(_Initialized)).init
-        slots.vectorcall = None
+        self.callback(look_up_initializer(owner))
 
     def redirect(self, function: BuiltInFunction, replacement: Callable[..., Any]) -> None:
         """Replace a built-in function under all its names."""
-        self.callback(function.restore)
         function.redirect(replacement)
+        self.callback(function.withdraw, replacement)
 
 
 def calling_frame() -> FrameType:
@@ -222,7 +139,7 @@ def _assign_all(owner: Any, values: dict[str, Any]) -> None:
                 attributes.pop(name, None)
             else:
                 attributes[name] = value
-        _type_modified(owner)
+        note_type_modified(owner)
         del previous
         return
     for name, value in values.items():

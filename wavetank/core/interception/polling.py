@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import select
 import selectors
 import sys
 from collections.abc import Callable, Iterable
@@ -12,9 +11,11 @@ from typing import Any
 
 from wavetank.core.interception.patches import Patches
 from wavetank.core.interception.sockets import (
+    POLL,
     POLLHUP,
     POLLIN,
     POLLOUT,
+    SELECT,
     Sockets,
     poll_really,
     ready_descriptors,
@@ -90,15 +91,16 @@ def patch_polling(patches: Patches, sockets: Sockets) -> None:
     """Patch the modules. Real descriptors, such as pipes, are checked without blocking."""
 
     def select_files(
-        real: Any,
         readers: Iterable[Any],
         writers: Iterable[Any],
         others: Any,
         timeout: float | None = None,
+        /,
     ) -> Any:
         __tracebackhide__ = True
-        if not sockets.threads.controls(sys._getframe(1)):
-            return real(readers, writers, others, timeout)
+        is_invalid = timeout is not None and timeout < 0
+        if is_invalid or not sockets.threads.controls(sys._getframe()):
+            return SELECT.real(readers, writers, others, timeout)
         groups = {POLLIN: list(readers), POLLOUT: list(writers)}
         wanted: dict[int, int] = {}
         for event, files in groups.items():
@@ -124,9 +126,11 @@ def patch_polling(patches: Patches, sockets: Sockets) -> None:
         keys = (selector.get_map() or {}).values()
         return select_keys(keys, partial(_wait, sockets, seconds=timeout))
 
-    patches.replace(select, select=select_files, poll=lambda real: _Poll())
+    patches.redirect(SELECT, select_files)
     patches.replace(_Poll, poll=poll)
     for each in _SELECTORS:
         patches.replace(each, select=select_in)
-    if hasattr(select, "poll"):  # unlike epoll, it accepts a descriptor without asking the kernel
+    if POLL is not None:
+        patches.redirect(POLL, _Poll)
+        # Unlike epoll, it accepts a descriptor without asking the kernel.
         patches.set(selectors, DefaultSelector=selectors.PollSelector)

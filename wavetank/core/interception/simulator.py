@@ -33,8 +33,8 @@ class Threads(Protocol):
     def start_thread(self, thread: Thread, on_end: Callable[[], object]) -> None:
         """Run a thread under the scheduler."""
 
-    def monotonic(self) -> float:
-        """Return the time of an event loop."""
+    def monotonic(self, reader: FrameType | None = None) -> float:
+        """Return the time of an event loop. Only the read of a ``reader`` moves it by a step."""
 
     def note_task(self, task: Task[Any]) -> None:
         """Record that the caller has created a task of asyncio."""

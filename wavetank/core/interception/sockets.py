@@ -5,16 +5,18 @@ A socket stays a real object with a real descriptor, which a simulated connectio
 
 from __future__ import annotations
 
+import os
 import select
 import socket
 import ssl
 import sys
 from collections.abc import Callable
 from contextlib import suppress
-from errno import ECONNREFUSED
+from errno import EAGAIN, ECONNREFUSED
 from typing import Any
 from weakref import WeakKeyDictionary, WeakValueDictionary
 
+from wavetank.core.interception.built_ins import BuiltInFunction, original_function
 from wavetank.core.interception.connections import BufferedConnection
 from wavetank.core.interception.patches import Patches
 from wavetank.core.interception.simulator import Network, Threads
@@ -29,8 +31,11 @@ POLLIN = 0x1
 POLLOUT = 0x4
 POLLHUP = 0x10
 
-_real_poll = getattr(select, "poll", None)
-_real_select = select.select
+SELECT = BuiltInFunction(original_function(select, "select"))
+POLL = BuiltInFunction(original_function(select, "poll")) if hasattr(select, "poll") else None
+
+DONT_WAIT = getattr(socket, "MSG_DONTWAIT", 0)
+
 _real_peer = socket.socket.getpeername
 
 _connections: WeakKeyDictionary[socket.socket, BufferedConnection] = WeakKeyDictionary()
@@ -63,11 +68,11 @@ def detach(sock: socket.socket) -> BufferedConnection | None:
 
 def poll_really(wanted: dict[int, int], seconds: float | None) -> list[tuple[int, int]]:
     """Wait in real time for these events of real descriptors. Return those that have happened."""
-    if _real_poll is None:  # on Windows
+    if POLL is None:  # on Windows
         groups = [[e for e in wanted if wanted[e] & event] for event in (POLLIN, POLLOUT)]
-        readable, writable, _ = _real_select(groups[0], groups[1], [], seconds)
+        readable, writable, _ = SELECT.real(groups[0], groups[1], [], seconds)
         return [(each, POLLIN) for each in readable] + [(each, POLLOUT) for each in writable]
-    poller = _real_poll()
+    poller = POLL.real()
     for descriptor, events in wanted.items():
         poller.register(descriptor, events)
     return list(poller.poll(None if seconds is None else seconds * 1000))
@@ -119,6 +124,9 @@ class Sockets:
             sendto=self._sendto,
             recv=self._recv,
             recv_into=self._recv_into,
+            recvfrom=self._recvfrom,
+            recvfrom_into=self._recvfrom_into,
+            recvmsg=self._recvmsg,
             shutdown=self._shutdown,
             _real_close=self._close,
         )
@@ -202,19 +210,42 @@ class Sockets:
 
     def _send(self, real: Any, sock: socket.socket, data: Any, flags: int = 0) -> Any:
         __tracebackhide__ = True
-        if (connection := _connections.get(sock)) is None:
-            self._note_peer(sock)
+        if (connection := _connections.get(sock)) is not None:
+            connection.send(sent := bytes(data))
+            return len(sent)
+        self._note_peer(sock)
+        if not self._waits_for_peer(sock, flags):
             return real(sock, data, flags)
-        connection.send(sent := bytes(data))
-        return len(sent)
+        if sock.gettimeout() is not None:
+            self._wait_until_ready(sock, POLLOUT)
+            return real(sock, data, flags)
+        content = memoryview(data).cast("B")
+        size = 0
+        while True:
+            with suppress(BlockingIOError):
+                size += real(sock, content[size:], flags | DONT_WAIT)
+                if size == len(content):
+                    return size
+            self._wait_until_ready(sock, POLLOUT)
 
     def _sendall(self, real: Any, sock: socket.socket, data: Any, flags: int = 0) -> None:
         __tracebackhide__ = True
         if sock in _connections:
             self._send(real, sock, data)
-        else:
-            self._note_peer(sock)
+            return
+        self._note_peer(sock)
+        if not self._waits_for_peer(sock, flags):
             real(sock, data, flags)
+            return
+        content = memoryview(data).cast("B")
+        size = socket.socket.send(sock, content, flags)
+        while size < len(content):
+            size += socket.socket.send(sock, content[size:], flags)
+
+    def _waits_for_peer(self, sock: socket.socket, flags: int) -> bool:
+        """Return whether a full buffer makes a sender wait for what may be a simulated thread."""
+        is_blocking = _timeout_of(sock, flags) != 0 and sock.fileno() >= 0
+        return is_blocking and sock not in self._remote and self._is_simulated()
 
     def _sendmsg(self, real: Any, sock: socket.socket, buffers: Any, *more: Any) -> Any:
         __tracebackhide__ = True
@@ -246,19 +277,31 @@ class Sockets:
 
     # Receiving and closing.
 
-    def _wait_until_readable(self, sock: socket.socket) -> None:
+    def _wait_until_readable(self, sock: socket.socket, flags: int = 0) -> None:
         __tracebackhide__ = True
         if sock in self._remote:
             self._remote[sock] = FURTHER_DATA_SECONDS
         elif sock in _connections or (sock.fileno() >= 0 and self._is_simulated()):
-            wanted = {sock.fileno(): POLLIN}
-            timeout = sock.gettimeout()
-            if not (ready_descriptors(wanted) or self.wait_for(wanted, timeout)):
-                raise BlockingIOError if timeout == 0 else TimeoutError("timed out")
+            self._wait_until_ready(sock, POLLIN, flags)
+
+    def _wait_until_ready(self, sock: socket.socket, event: int, flags: int = 0) -> None:
+        __tracebackhide__ = True
+        wanted = {sock.fileno(): event}
+        timeout = _timeout_of(sock, flags)
+        if not (ready_descriptors(wanted) or self.wait_for(wanted, timeout)):
+            if timeout == 0:
+                raise BlockingIOError(EAGAIN, os.strerror(EAGAIN))
+            raise TimeoutError("timed out")
 
     def _recv(self, real: Any, sock: socket.socket, size: int, flags: int = 0) -> Any:
         __tracebackhide__ = True
-        self._wait_until_readable(sock)
+        if self._waits_for_all(sock, flags):
+            data = b""
+            flags &= ~socket.MSG_WAITALL
+            while len(data) < size and (more := self._recv(real, sock, size - len(data), flags)):
+                data += more
+            return data
+        self._wait_until_readable(sock, flags)
         if (connection := _connections.get(sock)) is None:
             return real(sock, size, flags)
         if connection.error is not None and not connection.received:
@@ -266,17 +309,48 @@ class Sockets:
         is_peek = flags & socket.MSG_PEEK
         return bytes(connection.received[:size]) if is_peek else connection.read(size)
 
+    def _waits_for_all(self, sock: socket.socket, flags: int) -> bool:
+        """Return whether a read goes on until it has its whole size."""
+        if not flags & socket.MSG_WAITALL or flags & socket.MSG_PEEK:
+            return False
+        return sock.type == socket.SOCK_STREAM and _timeout_of(sock, flags) is None
+
     def _recv_into(
         self, real: Any, sock: socket.socket, buffer: Any, nbytes: int = 0, flags: int = 0
     ) -> int:
         __tracebackhide__ = True
-        if sock not in _connections:
-            self._wait_until_readable(sock)
+        if sock not in _connections and not self._waits_for_all(sock, flags):
+            self._wait_until_readable(sock, flags)
             return int(real(sock, buffer, nbytes, flags))
         view = memoryview(buffer).cast("B")
         data = self._recv(socket.SocketType.recv, sock, nbytes or len(view), flags)
         view[: len(data)] = data
         return len(data)
+
+    def _recvfrom(self, real: Any, sock: socket.socket, size: int, flags: int = 0) -> Any:
+        __tracebackhide__ = True
+        if sock in _connections:  # TCP names no sender
+            return self._recv(real, sock, size, flags), None
+        self._wait_until_readable(sock, flags)
+        return real(sock, size, flags)
+
+    def _recvfrom_into(
+        self, real: Any, sock: socket.socket, buffer: Any, nbytes: int = 0, flags: int = 0
+    ) -> Any:
+        __tracebackhide__ = True
+        if sock in _connections:
+            return self._recv_into(real, sock, buffer, nbytes, flags), None
+        self._wait_until_readable(sock, flags)
+        return real(sock, buffer, nbytes, flags)
+
+    def _recvmsg(
+        self, real: Any, sock: socket.socket, size: int, ancillary: int = 0, flags: int = 0
+    ) -> Any:
+        __tracebackhide__ = True
+        if sock in _connections:
+            return self._recv(real, sock, size, flags), [], 0, None
+        self._wait_until_readable(sock, flags)
+        return real(sock, size, ancillary, flags)
 
     def _shutdown(self, real: Any, sock: socket.socket, how: int) -> None:
         if (connection := _connections.get(sock)) is None:
@@ -289,6 +363,12 @@ class Sockets:
         if (connection := detach(sock)) is not None:
             connection.close()
         real(sock)
+
+
+def _timeout_of(sock: socket.socket, flags: int) -> float | None:
+    """Python waits for a socket with a timeout itself, before the kernel sees the flags."""
+    timeout = sock.gettimeout()
+    return 0 if timeout is None and flags & DONT_WAIT else timeout
 
 
 def _patch_resolver(patches: Patches, threads: Threads, network: Network) -> None:
@@ -320,4 +400,16 @@ def _address_info(
     **__: Any,
 ) -> list[Any]:
     family = socket.AF_INET6 if ":" in address else socket.AF_INET
-    return [(family, type or socket.SOCK_STREAM, proto, "", (address, int(port or 0)))]
+    number = _port_number(port, "udp" if type == socket.SOCK_DGRAM else "tcp")
+    return [(family, type or socket.SOCK_STREAM, proto, "", (address, number))]
+
+
+def _port_number(port: Any, protocol: str) -> int:
+    """Return a port that is given as a number, or as the name of a service."""
+    with suppress(ValueError):
+        return int(port or 0)
+    try:
+        return socket.getservbyname(os.fsdecode(port), protocol)
+    except OSError:
+        message = "Servname not supported for ai_socktype"
+        raise socket.gaierror(socket.EAI_SERVICE, message) from None

@@ -52,7 +52,7 @@ class MemoryTransport(asyncio.Transport):
 
     def _schedule(self) -> None:
         if not self._loop.is_closed():
-            self._loop.call_soon(self._hand_over)
+            self._loop.call_soon_threadsafe(self._hand_over)
 
     def _hand_over(self) -> None:
         """Pass the received data to the protocol, unless reading is paused."""

@@ -13,6 +13,7 @@ from traceback import walk_stack
 from types import FrameType
 from typing import TYPE_CHECKING, Any
 
+from wavetank.core.interception.clock_steps import Steps, takes_step
 from wavetank.core.interception.clocks import patch_clocks, real_sleep
 from wavetank.core.interception.patches import Patches
 from wavetank.core.interception.thread_state import real_thread_id
@@ -20,7 +21,7 @@ from wavetank.core.modules.frames import package_of
 from wavetank.core.servers.real_programs import served_ports
 from wavetank.stateful.calls.endless_loops import LoopDetector
 from wavetank.stateful.options.rule_options import RuleOptions
-from wavetank.stateful.runtime.callers import is_called_by_user
+from wavetank.stateful.runtime.callers import is_called_by_user, is_importing
 
 if TYPE_CHECKING:
     from wavetank.stateful.execution.execution import Execution
@@ -33,11 +34,6 @@ MIN_DATE = 10**9
 
 FRACTION_OF_SECOND = 2**-9
 """On a whole second, ``isoformat`` omits the microseconds, which the times of a Lease must have."""
-
-SECONDS_PER_REQUEST = 2**-19
-"""What a library's request adds to the date. A Lease that is renewed with the same time would keep
-its resourceVersion, as it never does in a real cluster.
-"""
 
 MONOTONIC_ORIGIN = 100_000
 """What ``time.monotonic`` adds to the simulation's clock. Code often takes 0 for "long ago"."""
@@ -79,13 +75,28 @@ class UserClock:
         """Return the date in seconds."""
         __tracebackhide__ = True
         now = self._read(caller)
-        fraction = FRACTION_OF_SECOND + self._executions[-1].time.requests * SECONDS_PER_REQUEST
+        steps = [each.time.clock_steps.wall for each in self._executions]
+        fraction = FRACTION_OF_SECOND + self._step(steps, now, caller)
         return now + (self.first_date if now < MIN_DATE else 0) + fraction
 
     def monotonic(self, caller: FrameType) -> float:
         """Return the seconds of ``time.monotonic``."""
         __tracebackhide__ = True
-        return self._read(caller) + MONOTONIC_ORIGIN
+        now = self._read(caller)
+        steps = [each.time.clock_steps.monotonic for each in self._executions]
+        return now + MONOTONIC_ORIGIN + self._step(steps, now, caller)
+
+    def _step(self, steps: list[Steps], now: float, caller: FrameType) -> float:
+        """Return how far its reads have put a clock ahead, with this one."""
+        execution = self._executions[-1]
+        if execution.rule_run is not None or not self.is_plain_test:
+            is_counted = _is_read_in_each_run(execution, caller)
+        else:
+            is_checking = execution.checks.is_checking or _is_in_step(caller)
+            is_counted = not (is_checking or _is_incidental(caller))
+        if is_counted:
+            steps[-1].note_read(now)
+        return sum(each.seconds for each in steps)
 
     def _read(self, caller: FrameType) -> float:
         """Return the simulation's clock. End a loop that waits for it to move by itself."""
@@ -113,6 +124,26 @@ class UserClock:
                 return
             else:
                 execution.time.sleep(seconds)
+
+
+def loop_time(execution: Execution[Any], reader: FrameType | None) -> float:
+    """Return the time of a procedure's event loops, which is that of ``time.monotonic``."""
+    now = execution.time.now
+    steps = execution.time.clock_steps.monotonic
+    if reader is not None and _is_read_in_each_run(execution, reader):
+        steps.note_read(now)
+    return now + MONOTONIC_ORIGIN + steps.seconds
+
+
+def _is_read_in_each_run(execution: Execution[Any], caller: FrameType) -> bool:
+    """Only a rule's own reads take a step. How often invariants are checked differs by run."""
+    rule_run = execution.rule_run
+    return rule_run is not None and rule_run.is_in_own_code and not _is_incidental(caller)
+
+
+def _is_incidental(caller: FrameType) -> bool:
+    """Return whether a read is one that only some runs have, such as that of an import."""
+    return not takes_step(caller) or is_importing(caller)
 
 
 def _is_in_step(caller: FrameType) -> bool:

@@ -26,6 +26,7 @@ from wavetank.stateful.passes.pass_summary import (
     describe_skipped_invariants,
     summarize,
 )
+from wavetank.stateful.passes.simplifications import describe_simplifications, simplifications_in
 from wavetank.stateful.passes.statistics import totals_of_run
 from wavetank.stateful.passes.user_code_counts import acceptances_of
 
@@ -59,6 +60,7 @@ def describe_plain_run(test: str, machine: ModelMachine[Any]) -> str:
         *describe_ignored(setup.unmodelled | machine._wavetank.kubectl.stats.unmodelled),
         *totals.facts.differences,
         *describe_missing_metrics(totals.gaps),
+        *describe_simplifications({*simplifications_in(machine._wavetank)}),
     ]
     if cluster:
         notes += describe_assumed_storage(cluster)

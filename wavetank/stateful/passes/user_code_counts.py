@@ -17,6 +17,7 @@ from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.execution.scripts import RuleInvocation
 from wavetank.stateful.options.filters import QueryMatches, add_matches, collect_matches
 from wavetank.stateful.passes.machine_facts import MachineFacts
+from wavetank.stateful.passes.simplifications import Simplification, simplifications_in
 from wavetank.stateful.user_code.empty_results import Emptiness
 
 
@@ -34,6 +35,7 @@ class UserCodeCounts:
     - ``queries``: whether each query ever returned an object.
     - ``placement_questions``: z3's part in each distinct question about placement.
     - ``accepted``: each acceptance that could apply with "", and with what it has matched.
+    - ``simplifications``: those that concern its threads, clients and requests.
     """
 
     calls: dict[str, int]
@@ -46,6 +48,7 @@ class UserCodeCounts:
     queries: QueryMatches = field(factory=dict)
     placement_questions: dict[str, Z3Check] = field(factory=dict)
     accepted: set[tuple[str, str]] = field(factory=set)
+    simplifications: set[Simplification] = field(factory=set)
 
     @classmethod
     def before_any_run(cls, facts: MachineFacts) -> UserCodeCounts:
@@ -66,6 +69,7 @@ class UserCodeCounts:
         collect_matches(self.queries)
         collect_questions(self.placement_questions)
         self.accepted.update(acceptances_of(execution))
+        self.simplifications.update(simplifications_in(execution))
 
     def add_sampled(self, rule: str) -> None:
         """Record that timelines try only some of a rule's arguments."""
@@ -83,6 +87,7 @@ class UserCodeCounts:
         add_matches(self.queries, other.queries)
         self.placement_questions.update(other.placement_questions)
         self.accepted |= other.accepted
+        self.simplifications |= other.simplifications
 
     def forget_queries_by_name(self) -> None:
         """Keep the queries by labels, and vacuous ones. A plain test often sees an object go."""

@@ -1,39 +1,53 @@
-"""Gives each run of a procedure the same jitter and the same unique names."""
+"""Gives each run of a procedure the same jitter, the same unique names and the same tokens."""
 
 from __future__ import annotations
 
-import os
-import random
 import sys
-import uuid
 from collections.abc import Iterator
 from contextlib import contextmanager
-from types import SimpleNamespace
-from typing import Any
+from traceback import walk_stack
+from types import FrameType
 
 from wavetank.core.interception.patches import Patches
-from wavetank.stateful.runtime.callers import is_importing
+from wavetank.core.interception.randomness import Randomness, patch_randomness
+from wavetank.core.interception.thread_state import real_thread_id
+from wavetank.core.modules.frames import module_of, package_of
+from wavetank.stateful.runtime.callers import is_called_by_user, is_importing
+
+_NAME_REAL_THINGS = ("tempfile", "multiprocessing")
+"""Their files and shared memory outlast a run, so a repeated name would be taken already."""
 
 
 @contextmanager
-def repeatable_randomness(seed: int) -> Iterator[None]:
-    """Seed ``random``, as Hypothesis does for a test case, each new ``Random``, and ``uuid``.
+def repeatable_randomness(seed: int) -> Iterator[Randomness]:
+    """Seed ``random``, as Hypothesis does for a test case, and the user's other random values.
 
-    Only the module ``uuid`` gets a seeded ``os.urandom``, so keys and tokens stay random.
+    Those of wavetank and of real threads stay random.
     """
-    entropy = random.Random(seed)
-    seeds = random.Random(seed)
+    thread = real_thread_id()
 
-    def seed_generator(
-        real: Any, generator: random.Random, a: Any = None, version: int = 2
-    ) -> None:
-        is_fresh = a is None and not is_importing(sys._getframe())  # only the first run imports
-        real(generator, seeds.getrandbits(64) if is_fresh else a, version)
+    def is_simulated(caller: FrameType) -> bool:
+        is_users = real_thread_id() == thread and is_called_by_user(caller)
+        return is_users and not _needs_real_entropy(caller)
 
     with Patches() as patches:
-        patches.callback(random.setstate, random.getstate())
-        random.seed(seed)
-        patches.replace(random.Random, seed=seed_generator)
-        patches.set(uuid, os=SimpleNamespace(**vars(os) | {"urandom": entropy.randbytes}))
-        patches.set(uuid, _generate_time_safe=None, _last_timestamp=None, _node=1)  # for uuid1
-        yield
+        yield patch_randomness(
+            patches, seed, is_simulated=is_simulated, imported_module=_imported_module
+        )
+
+
+def _needs_real_entropy(caller: FrameType) -> bool:
+    """Return whether the standard library wants the value for one of its names of real things."""
+    frame: FrameType | None = caller
+    while frame is not None and package_of(frame) not in _NAME_REAL_THINGS:
+        if package_of(frame) not in sys.stdlib_module_names and package_of(frame) != "wavetank":
+            return False
+        frame = frame.f_back
+    return frame is not None
+
+
+def _imported_module(caller: FrameType) -> str:
+    if not is_importing(caller):
+        return ""
+    frames = (frame for frame, _ in walk_stack(caller))
+    return module_of(next((e for e in frames if e.f_code.co_name == "<module>"), caller))

@@ -22,7 +22,6 @@ from decimal import Decimal
 from enum import Enum
 from fractions import Fraction
 from functools import lru_cache, partial
-from inspect import isroutine
 from itertools import pairwise
 from operator import is_
 from pathlib import PurePath
@@ -49,6 +48,15 @@ from typing import Any
 from wavetank.core.modules.imported_files import CODE_LOADERS, is_known_library
 from wavetank.invariants.visibility import with_nested_code
 from wavetank.model import identity_cache
+from wavetank.stateful.user_code.static_attributes import (
+    attribute_of,
+    classes_of,
+    has_member,
+    is_native,
+    members_of,
+    text_of,
+    variables_of,
+)
 
 MAX_WATCHED_OBJECTS = 20_000
 """Most mutable objects that are compared after each timeline."""
@@ -63,10 +71,18 @@ _CONSTANTS = (
     *(date, time, timedelta, tzinfo, PurePath, logging.Logger, CodeType, GenericAlias, UnionType),
     *(GetSetDescriptorType, MemberDescriptorType, MethodDescriptorType, WrapperDescriptorType),
 )
-_TRANSPARENT = frozenset(
-    (object, dict, list, set, tuple, frozenset, deque, defaultdict, OrderedDict, SimpleNamespace)
-) | {CellType, MethodType, MappingProxyType, partial, property, classmethod, staticmethod}
+_CONSTANT_IDS = frozenset(map(id, _CONSTANTS))
+"""Classes are compared by identity, since a metaclass may define equality."""
+
+_TRANSPARENT = (
+    *(object, dict, list, set, tuple, frozenset, deque, defaultdict, OrderedDict, SimpleNamespace),
+    *(CellType, MethodType, MappingProxyType, partial, property, classmethod, staticmethod),
+)
 """The built-in classes all of whose state the garbage collector can list."""
+
+_TRANSPARENT_IDS = frozenset(map(id, _TRANSPARENT))
+
+_UNCHANGING_IDS = frozenset(map(id, (tuple, frozenset, MethodType)))
 
 _EXTERNAL_NAMES = frozenset(
     (
@@ -83,8 +99,6 @@ _EXTERNAL_PACKAGES = frozenset(
 """Names and packages by which code uses files, processes, the network or hidden state."""
 
 _PICKING_OPERATIONS = ("BINARY_SUBSCR", "BINARY_SLICE", "UNPACK_SEQUENCE", "UNPACK_EX")
-
-_IMMUTABLE_TYPE_FLAG = 1 << 8
 
 
 class _Unwatchable(Exception):
@@ -105,7 +119,7 @@ class SharedState:
     """
 
     def __init__(self, machine: type, roots: Iterable[object]) -> None:
-        self._own_packages = {_package(each.__module__) for each in machine.__mro__}
+        self._own_packages = {_package(_module(each)) for each in classes_of(machine)}
         self._watched: list[object] = []
         self._seen: dict[tuple[int, bool], object] = {}
         self.obstacle = ""
@@ -116,14 +130,14 @@ class SharedState:
         self.defined: set[str] = set()
         self.has_unread_code = False
         self.unread_modules: set[str] = set()
-        self._classes = machine.__mro__
+        self._classes = classes_of(machine)
         self.picks_items = False
         pending = [(each, True) for each in (machine, *roots)]
         while pending and len(self._watched) <= 2 * MAX_WATCHED_OBJECTS:
             value, is_shared = pending.pop()
             if type(value) is str and is_shared:
                 self.strings.add(value)
-            if issubclass(type(value), _CONSTANTS) or (id(value), is_shared) in self._seen:
+            if _is_constant(value) or (id(value), is_shared) in self._seen:
                 continue
             self._seen[id(value), is_shared] = value
             try:
@@ -153,7 +167,7 @@ class SharedState:
         package = _package(module)
         if package in _FRAMEWORKS or package in sys.stdlib_module_names:
             return False
-        file = getattr(sys.modules.get(module), "__file__", None) or ""
+        file = text_of(sys.modules.get(module), "__file__")
         is_installed = "site-packages" in file or "dist-packages" in file
         return package in self._own_packages or not is_installed
 
@@ -161,7 +175,7 @@ class SharedState:
         """Watch an object if the user's code can change it. Return those that it leads to."""
         cls = type(value)
         if issubclass(cls, ModuleType):  # only a function that has it as a global looks inside
-            self._note_unread(value.__name__)
+            self._note_unread(text_of(value, "__name__"))
             return ()
         if issubclass(cls, type):
             return ((each, True) for each in self._visit_class(value))
@@ -178,38 +192,39 @@ class SharedState:
             return ((each, is_wrapper) for each in value.__closure__ or ())
         if cls is BuiltinFunctionType:
             return [(value.__self__, is_shared)]
-        if hasattr(cls, "cache_info"):  # the result of functools.cache
-            if _package(getattr(value, "__module__", None) or "") in _FRAMEWORKS:
+        if has_member(cls, "cache_info"):  # the result of functools.cache
+            if _package(_module(value)) in _FRAMEWORKS:
                 return ()
             self._watch(value)
             return ((each, True) for each in gc.get_referents(value))
-        _reject_programs(cls.__module__)
-        if _package(cls.__module__) in _FRAMEWORKS:
+        _reject_programs(_module(cls))
+        if _package(_module(cls)) in _FRAMEWORKS:
             return ((each, False) for each in gc.get_referents(value))
-        if is_shared or self._is_users(cls.__module__):
-            if not all(map(_is_transparent, cls.__mro__)):
-                raise _Unwatchable(f"the machine's code uses a shared {cls.__name__} object")
-            getattr(value, "__dict__", None)  # creating it later would look like a change
-            if cls not in (tuple, frozenset, MethodType):
+        if is_shared or self._is_users(_module(cls)):
+            if not all(map(_is_transparent, classes_of(cls))):
+                name = text_of(cls, "__name__")
+                raise _Unwatchable(f"the machine's code uses a shared {name} object")
+            variables_of(value)  # creating it later would look like a change
+            if id(cls) not in _UNCHANGING_IDS:
                 self._watch(value)
             return ((each, True) for each in gc.get_referents(value))
-        self._note_unread(cls.__module__)
-        return ((each, False) for each in gc.get_referents(value) if cls in _TRANSPARENT)
+        self._note_unread(_module(cls))
+        return ((each, False) for each in gc.get_referents(value) if id(cls) in _TRANSPARENT_IDS)
 
     def _wraps_users_code(self, function: FunctionType) -> bool:
-        module = function.__module__  # functools.wraps copies it
+        module = _module(function)  # functools.wraps copies it
         return hasattr(function, "__wrapped__") and bool(module) and self._is_users(module)
 
     def _visit_class(self, cls: type) -> Iterator[object]:
-        if self._is_users(cls.__module__):
-            self._watch(gc.get_referents(vars(cls))[0])
-            self.defined.update(vars(cls))
-            yield from cls.__bases__
-            for name, member in vars(cls).items():
+        if self._is_users(_module(cls)):
+            self._watch(gc.get_referents(members_of(cls))[0])
+            self.defined.update(members_of(cls))
+            yield from attribute_of(cls, "__bases__")
+            for name, member in members_of(cls).items():
                 if not name.startswith(_FRAMEWORK_ATTRIBUTES) and name != "__annotations__":
                     yield member
         else:
-            self._note_unread(cls.__module__)
+            self._note_unread(_module(cls))
 
     def _note_unread(self, module: str) -> None:
         if not is_known_library(module):
@@ -220,21 +235,20 @@ class SharedState:
         """Return the name that a library gives to this function or class, or else ""."""
         if value is os.environ:
             return "environ"
-        is_named = isinstance(value, type) or isroutine(value)
-        if not is_named or self._is_users(getattr(value, "__module__", None) or "builtins"):
+        if not _is_class_or_routine(value) or self._is_users(_module(value) or "builtins"):
             return ""
-        return getattr(value, "__name__", "")
+        return text_of(value, "__name__")
 
     def _names_used(self, function: FunctionType, code: CodeType) -> Iterator[str]:
         """Yield the ``names`` in some code of a function, and note the attributes that it reads."""
         owner = function.__qualname__.rpartition(".")[0]
         is_method = any(
-            each.__qualname__ == owner
-            and type(vars(each).get(function.__name__)) is not staticmethod
+            text_of(each, "__qualname__") == owner
+            and type(members_of(each).get(function.__name__)) is not staticmethod
             for each in self._classes
         )
         receiver = function.__code__.co_varnames[:1] if is_method else ()
-        bases = [each for each in self._classes if not self._is_users(each.__module__)]
+        bases = [each for each in self._classes if not self._is_users(_module(each))]
         operations = (each for each in _instructions(code) if each.opname != "COPY")
         for previous, operation in pairwise(operations):
             name = operation.argval
@@ -254,7 +268,7 @@ class SharedState:
                     previous.argval[-1:] if type(previous.argval) is tuple else (previous.argval,)
                 )
                 is_own = is_method and loaded == receiver and not name.startswith("_wavetank")
-                if not is_own or any(hasattr(each, name) for each in bases):
+                if not is_own or any(has_member(each, name) for each in bases):
                     yield name
 
     def _visit_function(self, function: FunctionType) -> Iterator[object]:
@@ -278,7 +292,7 @@ class SharedState:
         # A function may import a module itself, which leaves only the name in its code.
         modules = [sys.modules[name] for name in sorted(names) if name in sys.modules]
         spaces = [function.__globals__]
-        spaces += (vars(each) for each in modules if self._is_users(each.__name__))
+        spaces += (variables_of(e) for e in modules if self._is_users(text_of(e, "__name__")))
         for space in spaces:
             if (id(space), True) not in self._seen:
                 self._seen[id(space), True] = space
@@ -288,18 +302,32 @@ class SharedState:
             for name in sorted(names & space.keys()):
                 value = space[name]
                 is_module = issubclass(type(value), ModuleType)
-                origin = value.__name__ if is_module else getattr(value, "__module__", None)
-                if type(origin) is str and _package(origin) in _EXTERNAL_PACKAGES:
+                origin = text_of(value, "__name__" if is_module else "__module__")
+                if _package(origin) in _EXTERNAL_PACKAGES:
                     obstacle = f"{function.__qualname__} uses {_package(origin)}"
                     self.obstacle = self.obstacle or obstacle
-                elif not (is_module and self._is_users(value.__name__)):
+                elif not (is_module and self._is_users(origin)):
                     yield value
-                elif not any(vars(value) is s for s in spaces):
-                    spaces.append(vars(value))
+                elif not any(variables_of(value) is s for s in spaces):
+                    spaces.append(variables_of(value))
 
 
 def _package(module: str) -> str:
     return module.partition(".")[0]
+
+
+def _module(value: object) -> str:
+    return text_of(value, "__module__")
+
+
+def _is_constant(value: object) -> bool:
+    return not _CONSTANT_IDS.isdisjoint(map(id, classes_of(type(value))))
+
+
+def _is_class_or_routine(value: object) -> bool:
+    cls = type(value)
+    is_function = has_member(cls, "__get__") and not has_member(cls, "__set__")
+    return is_function or issubclass(cls, (type, BuiltinFunctionType, MethodType))
 
 
 def _reject_programs(module: str) -> None:
@@ -309,8 +337,8 @@ def _reject_programs(module: str) -> None:
 
 def _is_transparent(cls: type) -> bool:
     """Return whether a class keeps no state in C, where it could change unnoticed."""
-    is_native = cls.__flags__ & _IMMUTABLE_TYPE_FLAG or _package(cls.__module__) == "_random"
-    return cls in _TRANSPARENT or not is_native or _package(cls.__module__) == "typing"
+    is_in_c = is_native(cls) or _package(_module(cls)) == "_random"
+    return id(cls) in _TRANSPARENT_IDS or not is_in_c or _package(_module(cls)) == "typing"
 
 
 @lru_cache(maxsize=512)

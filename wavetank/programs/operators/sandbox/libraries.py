@@ -27,12 +27,18 @@ def is_library(module: dict[str, Any]) -> bool:
     return is_installed and str(module.get("__name__")).partition(".")[0] not in own_packages
 
 
-def is_importing_library() -> bool:
-    """Return whether the innermost module body on the stack belongs to a library."""
-    frame: FrameType | None = sys._getframe()
+def imported_library(frame: FrameType | None) -> str:
+    """Return the name of the innermost module body on the stack if it is a library's, or ""."""
     while frame is not None and frame.f_code.co_name != "<module>":
         frame = frame.f_back
-    return frame is not None and frame.f_back is not None and is_library(frame.f_globals)
+    if frame is None or frame.f_back is None or not is_library(frame.f_globals):
+        return ""
+    return str(frame.f_globals.get("__name__"))
+
+
+def is_importing_library() -> bool:
+    """Return whether the caller is a part of the import of a library."""
+    return bool(imported_library(sys._getframe()))
 
 
 class LibraryTracker:

@@ -17,7 +17,7 @@ from typing import Any
 
 from wavetank.core.interception.host_names import HostNames, format_address, known_address
 from wavetank.core.interception.patches import Patches
-from wavetank.core.interception.sockets import Sockets, attach
+from wavetank.core.interception.sockets import DONT_WAIT, Sockets, attach
 from wavetank.programs.operators.sandbox.libraries import is_importing_library
 from wavetank.programs.operators.sandbox.scheduler import HOST as HOST
 from wavetank.programs.operators.sandbox.scheduler import PORT as PORT
@@ -123,9 +123,15 @@ def install_network(patches: Patches, scheduler: Scheduler) -> Sockets:
     return sockets
 
 
-def _write(sock: socket.socket, data: Any, *_: int) -> int:
+def _write(sock: socket.socket, data: Any, flags: int = 0) -> int:
     """Send to the other end of a socket pair, with a system call that the filter allows."""
-    return os.write(sock.fileno(), data)
+    descriptor = sock.fileno()
+    is_blocking = os.get_blocking(descriptor)
+    os.set_blocking(descriptor, is_blocking and not flags & DONT_WAIT)
+    try:
+        return os.write(descriptor, data)
+    finally:
+        os.set_blocking(descriptor, is_blocking)
 
 
 def install_seccomp_filter() -> bool:

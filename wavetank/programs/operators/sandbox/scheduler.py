@@ -20,11 +20,13 @@ from math import inf
 from types import FrameType
 from typing import Any, NoReturn
 
+from wavetank.core.interception.clock_steps import ClockSteps, Steps, takes_step
 from wavetank.core.interception.connections import BufferedConnection
 from wavetank.core.interception.host_names import LOOPBACK
 from wavetank.core.interception.locks import acquire_really
 from wavetank.core.interception.threads import start_really
 from wavetank.programs.operators.sandbox.channel import PipeChannel
+from wavetank.programs.operators.sandbox.libraries import imported_library
 
 HOST = LOOPBACK
 PORT = 6443
@@ -103,6 +105,7 @@ class Scheduler:
 
     def __init__(self, channel: PipeChannel) -> None:
         self.now = 0.0
+        self._steps = ClockSteps()
         self.has_mocks = self.skips_tls = False
         self.before_sync: Callable[[], None] = lambda: None
         self.connections: dict[int, Connection] = {}
@@ -119,6 +122,7 @@ class Scheduler:
     def start(self, now: float) -> None:
         """Prepare this process to run the operator."""
         self.is_started = True
+        self._steps = ClockSteps()
         self._reports.clear()
         self._refused.clear()
         self._advance(now)
@@ -140,9 +144,19 @@ class Scheduler:
         """Return True: all code of this process is simulated."""
         return True
 
-    def monotonic(self) -> float:
-        """Return the time of an event loop."""
-        return self.now
+    def monotonic(self, reader: FrameType | None = None) -> float:
+        """Return the time of an event loop, and of ``time.monotonic``."""
+        return self._read(self._steps.monotonic, reader)
+
+    def wall(self, reader: FrameType) -> float:
+        """Return the seconds by which the date has moved."""
+        return self._read(self._steps.wall, reader)
+
+    def _read(self, steps: Steps, reader: FrameType | None) -> float:
+        """Whether a library is imported before or after the fork must not affect the operator."""
+        if reader is not None and takes_step(reader) and not imported_library(reader):
+            steps.note_read(self.now)
+        return self.now + steps.seconds
 
     def note_task(self, task: object) -> None:
         """Ignore a new task of asyncio."""
@@ -172,9 +186,8 @@ class Scheduler:
         if self._extra_turns and (timeout == 0 or is_ready()):
             self._extra_turns -= 1
             return bool(is_ready())
-        waiter = self.enqueue(
-            WaitingThread(is_ready, inf if timeout is None else self.now + timeout)
-        )
+        seconds = inf if timeout is None else self._steps.intended_length(timeout)
+        waiter = self.enqueue(WaitingThread(is_ready, self.now + seconds))
         self.hand_over()
         acquire_really(waiter.gate)
         return bool(is_ready())

@@ -1,0 +1,35 @@
+"""The lines of a pass on what the simulation of threads, clients and requests leaves out."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+from enum import Enum
+from typing import TYPE_CHECKING, Any
+
+if TYPE_CHECKING:
+    from wavetank.stateful.execution.execution import Execution
+
+
+class Simplification(Enum):
+    """A difference from real processes that can hide a failure. Its value is its line."""
+
+    PLAIN_VARIABLES = "not tried: races between threads on plain variables"
+    ONE_CLOCK = "assumed: all clients have the same date and monotonic clock"
+    INSTANT_CALLS = "assumed: a call takes no time unless it waits"
+
+
+def simplifications_in(execution: Execution[Any]) -> Iterator[Simplification]:
+    """Yield those that concern a run."""
+    logs = [log for _, log in execution.calls.procedures]
+    has_clients = any(each.clients and each.clients.count for each in logs)
+    if any(each.has_threads for each in logs):
+        yield Simplification.PLAIN_VARIABLES
+    if has_clients:
+        yield Simplification.ONE_CLOCK
+    if has_clients or execution.time.requests:
+        yield Simplification.INSTANT_CALLS
+
+
+def describe_simplifications(found: Collection[Simplification]) -> list[str]:
+    """Return their lines, in a fixed order."""
+    return [each.value for each in Simplification if each in found]
