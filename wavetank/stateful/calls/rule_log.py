@@ -30,6 +30,7 @@ class RuleLog:
     - ``warnings``: what its code does that a simulation cannot follow, by topic.
     - ``place_list``: the places after the last injection, if ``CallHistory.lists_places``.
     - ``clients``: what the clients of ``concurrently`` have done, if it has had any.
+    - ``has_threads``: whether it has started a thread.
     - ``may_lag``: whether a follower of etcd could have answered one of its reads from the past.
     - ``client_calls``: the call of a client that has taken an action, by that action's index.
     - ``losses``: for each call that the network has failed, the number of actions before the loss,
@@ -49,6 +50,7 @@ class RuleLog:
     warnings: dict[str, str] = field(factory=dict)
     place_list: PlaceList | None = None
     clients: ClientLog | None = None
+    has_threads: bool = False
     may_lag: bool = False
     client_calls: dict[int, CallRecord] = field(factory=dict)
     losses: list[tuple[int, CallRecord, bool]] = field(factory=list)

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 from hypothesis.errors import InvalidDefinition
 
 from wavetank.core.errors import BadInput
+from wavetank.core.interception.clock_steps import ClockSteps
 from wavetank.core.runs.fair_schedule import FairSchedule
 from wavetank.invariants.invariant import is_user_declared
 from wavetank.model.cluster.clock import PassTime
@@ -35,7 +36,7 @@ class SimulatedTime:
 
     A Kubernetes machine has a ``schedule``, and one of ``raft`` or ``etcd`` a ``raft_schedule``.
     The ``observers`` are called after each step, with the state before it and its action.
-    ``requests`` counts those of libraries, each of which moves the date a little.
+    ``requests`` counts those of libraries. ``clock_steps`` are those of the user's clocks.
     """
 
     def __init__(self, execution: Execution[Any]) -> None:
@@ -44,6 +45,7 @@ class SimulatedTime:
         self.raft_schedule = self._new_raft_schedule()
         self.observers: list[Callable[[Any, Action], None]] = []
         self.requests = 0
+        self.clock_steps = ClockSteps()
         self._last_deadline: float = 0
 
     def note_request(self) -> None:
@@ -127,7 +129,7 @@ class SimulatedTime:
 
     def after(self, seconds: float) -> float:
         """Return the time at which a wait of that many seconds ends."""
-        return self.now + rounded_up(seconds)
+        return self.now + rounded_up(self.clock_steps.intended_length(seconds))
 
     def cluster_clock(self) -> int:
         """Return the seconds by which deadlines are measured."""

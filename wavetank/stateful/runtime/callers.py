@@ -44,7 +44,10 @@ def is_called_by_user(caller: FrameType, *, default: bool = False) -> bool:
 
 def is_importing(caller: FrameType) -> bool:
     """Return whether the frame runs as a part of an import."""
-    return any(frame.f_code.co_name == "_find_and_load" for frame, _ in walk_stack(caller))
+    frame: FrameType | None = caller
+    while frame is not None and frame.f_code.co_name != "_find_and_load":
+        frame = frame.f_back  # walk_stack would compute each line, at each read of a clock
+    return frame is not None
 
 
 def is_program_module(name: str) -> bool:

@@ -37,7 +37,7 @@ from wavetank.stateful.calls.concurrency.thread_owners import (
     possible_owners,
 )
 from wavetank.stateful.calls.concurrency.uncaught import AsyncioTasks, fails_test
-from wavetank.stateful.calls.user_clock import MONOTONIC_ORIGIN, patches_of_test
+from wavetank.stateful.calls.user_clock import loop_time, patches_of_test
 from wavetank.stateful.runtime.callers import NotSimulated, is_called_by_user
 
 if TYPE_CHECKING:
@@ -156,9 +156,9 @@ class Runtime(ExitStack):
         """Gives the tasks their identities as threads."""
         return ThreadStates(self.patches)
 
-    def monotonic(self) -> float:
+    def monotonic(self, reader: FrameType | None = None) -> float:
         """Return the time of an event loop."""
-        return self._execution.time.now + MONOTONIC_ORIGIN
+        return loop_time(self._execution, reader)
 
     def note_task(self, task: asyncio.Task[Any]) -> None:
         """Remember the lines that have created a task of asyncio."""
@@ -213,6 +213,7 @@ class Runtime(ExitStack):
 
         self._rule_run.note_wait(caller)
         self.note_work(THREAD_COST)
+        self._rule_run.log.has_threads = True
         scheduler.start_thread(thread, run, self.origin(caller))
 
     # Connections.
