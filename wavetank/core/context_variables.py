@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
-from contextvars import ContextVar
-from typing import TypeVar
+from contextvars import Context, ContextVar, copy_context
+from typing import Any, TypeVar
 
 T = TypeVar("T")
+
+_own_variables: set[ContextVar[Any]] = set()
 
 
 @contextmanager
@@ -17,9 +19,19 @@ def setting(variable: ContextVar[T], value: T) -> Iterator[None]:
     The block may end in another context, as when an async test uses a fixture. ``reset`` would
     raise there.
     """
+    _own_variables.add(variable)
     previous = variable.get()
     variable.set(value)
     try:
         yield
     finally:
         variable.set(previous)
+
+
+def with_own_variables(context: Context) -> Context:
+    """Return a copy of a context with the present values of the variables of :func:`setting`."""
+    extended = context.copy()
+    for variable, value in copy_context().items():
+        if variable in _own_variables:
+            extended.run(variable.set, value)
+    return extended

@@ -5,7 +5,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Coroutine, Sequence
+from collections.abc import Callable, Coroutine, Iterator, Sequence
+from contextlib import ExitStack, contextmanager
 from functools import partial
 from inspect import isasyncgenfunction, isgeneratorfunction, signature
 from types import FrameType
@@ -116,6 +117,7 @@ def run_concurrently(
     pause: float | None,
     cut_off: float,
     stop_after: float | None,
+    restart_after: float | None,
 ) -> list[T]:
     """Run functions as the clients of the present procedure, and return their results."""
     __tracebackhide__ = True
@@ -132,10 +134,23 @@ def run_concurrently(
         raise BadInput("concurrently: with stop_after=0, no client would run")
     if stop_after is not None:
         stop_after = rounded_up(validate_seconds("concurrently: stop_after", stop_after))
+    if restart_after is not None:
+        restart_after = rounded_up(validate_seconds("concurrently: restart_after", restart_after))
     if is_plain_test(machine):
         warn_if_test_passes(machine, "a plain test tries only one schedule of concurrently")
-    options = ClientOptions(limit, is_result_used(users_frame()), longest_cut_off, stop_after)
+    uses_results = is_result_used(users_frame())
+    options = ClientOptions(limit, uses_results, longest_cut_off, stop_after, restart_after)
     return cast("list[T]", rule_run.run_clients(functions, options))
+
+
+@contextmanager
+def unchecked_block(execution: Execution[Any]) -> Iterator[None]:
+    """Pause the user's invariants until the block ends, or its process is killed."""
+    with ExitStack() as block:
+        block.enter_context(execution.paused_checks())
+        if execution.rule_run is not None and (runtime := execution.rule_run.runtime) is not None:
+            runtime.processes.present.resources[block] = block.close
+        yield
 
 
 def start_in_background(

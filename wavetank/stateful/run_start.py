@@ -33,6 +33,7 @@ from wavetank.stateful.hypothesis_api.overhead import (
     exclude_from_deadline,
     skip_wavetank_constant_scan,
 )
+from wavetank.stateful.module_state.fresh_runs import begin_run, fresh_runs, undoing_procedures
 from wavetank.stateful.options.machine_setup import (
     MachineSetup,
     OtherCluster,
@@ -125,6 +126,11 @@ def _begin_random_run(machine: ModelMachine[Any]) -> Execution[Any]:
     conditions = ExitStack()
     cleanup(conditions.close)
     conditions.enter_context(test.case_conditions())
+    if machine_factory_of_test() is None:  # the user's own ``@given`` drives it
+        conditions.enter_context(undoing_procedures())
+    elif not test.has_runner:
+        conditions.enter_context(fresh_runs(test.machine))
+        begin_run(test.machine)
     allow_idle_steps(machine)
     show_progress(partial(_describe_random_runs, test))
 

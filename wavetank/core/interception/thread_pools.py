@@ -1,12 +1,14 @@
 """Gives the jobs of a run simulated workers, and leaves each pool of threads working after it.
 
-A pool that has real workers is left as it is, and the run's jobs go to a *twin* of it. Any other
-pool starts simulated workers itself, and forgets them when the run's process ends.
+A pool that has real workers is left as it is, and the run's jobs go to a *twin* of it. Each process
+has its own twin of a pool in a module. Any other pool starts simulated workers itself, and forgets
+them when the run's process ends.
 """
 
 from __future__ import annotations
 
 import sys
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from copy import copy
 from functools import partial
@@ -23,13 +25,15 @@ from wavetank.core.interception.simulator import Threads
 class ThreadPools:
     """The ``ThreadPoolExecutor`` and ``ThreadPool`` objects that one run uses.
 
+    ``owner_of`` returns the caller's process if that has its own twin of a pool, and else None.
     Each patched method gets the ``real`` one that it replaces.
     """
 
-    def __init__(self, threads: Threads) -> None:
+    def __init__(self, threads: Threads, owner_of: Callable[[object], object | None]) -> None:
         self._threads = threads
+        self._owner_of = owner_of
         self._simulated: WeakSet[Any] = WeakSet()
-        self._twins: WeakKeyDictionary[Any, Any] = WeakKeyDictionary()
+        self._twins: WeakKeyDictionary[Any, dict[object, Any]] = WeakKeyDictionary()
 
     def patch(self, patches: Patches) -> None:
         """Patch all pools, also those that exist already."""
@@ -48,23 +52,38 @@ class ThreadPools:
 
     def _submit(self, real: Any, pool: Any, /, *arguments: Any, **options: Any) -> Any:
         __tracebackhide__ = True
-        if pool in self._simulated or not self._threads.controls(sys._getframe(1)):
+        if not self._threads.controls(sys._getframe(1)):
             return real(pool, *arguments, **options)
-        if pool not in self._twins and _has_workers(pool):
-            self._twins[pool] = _twin_of(pool)
-        chosen = self._twins.get(pool, pool)
-        self._simulated.add(chosen)
-        return real(chosen, *arguments, **options)
+        owner = self._owner_of(pool)
+        if owner is not None or (pool not in self._simulated and _has_workers(pool)):
+            pool = self._twin_for(pool, owner)
+        self._simulated.add(pool)
+        return real(pool, *arguments, **options)
+
+    def _twin_for(self, pool: Any, owner: object) -> Any:
+        twins = self._twins.setdefault(pool, {})
+        if owner not in twins:
+            twins[owner] = _twin_of(pool)
+        return twins[owner]
 
     def _with_twin(self, real: Any, pool: Any, /, *arguments: Any, **options: Any) -> None:
         __tracebackhide__ = True
-        if pool in self._twins and self._threads.controls(sys._getframe(1)):
-            real(self._twins[pool], *arguments, **options)
+        if self._threads.controls(sys._getframe(1)):
+            if (owner := self._owner_of(pool)) is not None:
+                pool = self._twin_for(pool, owner)
+            elif twin := self._twins.get(pool, {}).get(None):
+                real(twin, *arguments, **options)
         real(pool, *arguments, **options)
+
+    def forget_worker(self, thread: Thread) -> None:
+        """Take a thread that has ended with its client from its ``ThreadPoolExecutor``."""
+        for pool in self._simulated:
+            if isinstance(pool, ThreadPoolExecutor) and thread in pool._threads:
+                _remove_worker(pool, thread)
 
     def forget_workers(self) -> None:
         """Drop the simulated workers and their jobs, since the run's process has ended."""
-        twins = list(self._twins.values())
+        twins = [twin for each in self._twins.values() for twin in each.values()]
         for pool in self._simulated:
             if isinstance(pool, ThreadPoolExecutor):
                 _empty(pool)
@@ -98,8 +117,7 @@ def _empty(executor: Any) -> None:
     executor._work_queue = SimpleQueue()
 
 
-def remove_worker(executor: Any, thread: Thread) -> None:
-    """Take a thread that has ended from a ``ThreadPoolExecutor``."""
+def _remove_worker(executor: Any, thread: Thread) -> None:
     executor._threads.discard(thread)
     executor._idle_semaphore = Semaphore(0)
     if not executor._threads:

@@ -16,7 +16,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import cache
 from itertools import count
-from typing import Any
+from typing import Any, NamedTuple
 from weakref import getweakrefcount
 
 from wavetank.core.interception.patches import BuiltInFunction, Patches
@@ -126,11 +126,33 @@ class ThreadStates:
             each.close()
 
 
-class ThreadState:
-    """What a ``thread`` has of its own. Without one, it is the ``main`` thread of a process.
+class AsyncioState(NamedTuple):
+    """A thread's running ``loop`` and ``task``, and its ``hooks`` for asynchronous generators."""
 
-    ``loop`` is the event loop in which it is suspended, or None.
-    """
+    loop: Any = None
+    task: Any = None
+    hooks: Any = (None, None)
+
+    @classmethod
+    def present(cls) -> AsyncioState:
+        """Return that of the real thread."""
+        loop = asyncio._get_running_loop()
+        return cls(loop, loop and asyncio.current_task(loop), sys.get_asyncgen_hooks())
+
+    def swap_in(self) -> AsyncioState:
+        """Make it that of the real thread, and return the previous one."""
+        previous = self.present()
+        if previous.loop and previous.task:
+            asyncio._leave_task(previous.loop, previous.task)
+        asyncio._set_running_loop(self.loop)
+        if self.task:
+            asyncio._enter_task(self.loop, self.task)
+        sys.set_asyncgen_hooks(*self.hooks)
+        return previous
+
+
+class ThreadState:
+    """What a ``thread`` has of its own. Without one, it is the ``main`` thread of a process."""
 
     def __init__(self, states: ThreadStates, thread: threading.Thread | None = None) -> None:
         self._states = states
@@ -146,10 +168,13 @@ class ThreadState:
             _start_and_finish(thread)
         vars(self.thread)["_ident"] = self.ident
         self._locals = _LocalsByKey() if sys.version_info >= (3, 13) else _LocalsInDict()
-        self.loop: Any = None
-        self._task: Any = None
-        self._hooks: Any = (None, None)
+        self._asyncio = AsyncioState()
         states.add(self)
+
+    @property
+    def loop(self) -> Any:
+        """The event loop in which it is suspended, or None."""
+        return self._asyncio.loop
 
     @contextmanager
     def running(self) -> Iterator[None]:
@@ -164,18 +189,7 @@ class ThreadState:
             self._swap()
 
     def _swap(self) -> None:
-        loop = asyncio._get_running_loop()
-        task = loop and asyncio.current_task(loop)
-        hooks = sys.get_asyncgen_hooks()
-        if loop and task:
-            asyncio._leave_task(loop, task)
-        asyncio._set_running_loop(self.loop)
-        if self._task:
-            asyncio._enter_task(self.loop, self._task)
-        sys.set_asyncgen_hooks(*self._hooks)
-        self.loop = loop
-        self._task = task
-        self._hooks = hooks
+        self._asyncio = self._asyncio.swap_in()
         self._locals.swap()
 
     def close(self) -> None:

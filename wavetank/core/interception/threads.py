@@ -14,7 +14,7 @@ from types import FrameType
 from typing import Any
 from weakref import WeakKeyDictionary
 
-from wavetank.core.interception.locks import patch_locks
+from wavetank.core.interception.locks import LockPolicy, Locks
 from wavetank.core.interception.patches import Patches, calling_frame
 from wavetank.core.interception.simulator import Threads
 
@@ -26,12 +26,14 @@ def patch_threads(
     patches: Patches,
     threads: Threads,
     start_outside: Callable[[Thread, FrameType], bool] = lambda thread, caller: False,
-) -> None:
+    policy: LockPolicy | None = None,
+) -> Locks:
     """Simulate all locks and queues, and the threads that simulated code starts.
 
     ``start_outside`` may start such a thread as a real one instead, and returns whether it has.
     """
-    patch_locks(patches, threads)
+    locks = Locks(threads, policy)
+    locks.patch(patches)
     _patch_simple_queue(patches, threads)
     is_running: WeakKeyDictionary[Thread, bool] = WeakKeyDictionary({current_thread(): True})
 
@@ -61,6 +63,7 @@ def patch_threads(
         return bool(is_running[thread] if thread in is_running else real(thread))
 
     patches.replace(Thread, start=start, join=join, is_alive=is_alive)
+    return locks
 
 
 def _patch_simple_queue(patches: Patches, threads: Threads) -> None:

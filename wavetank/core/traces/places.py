@@ -110,7 +110,7 @@ MAX_DELAY_SECONDS = 2
 
 
 _SENTENCES = {
-    Interruption.KILL: "the procedure is killed",
+    Interruption.KILL: "{victim} is killed",
     Interruption.LOST_REPLY: "the reply is lost",
     Interruption.LOST_REQUEST: "the request is lost",
     Interruption.LATE_WRITE: "the request that timed out arrives",
@@ -144,15 +144,15 @@ class Injection:
             return "before the reply to"
         return self.place.when.value
 
-    def describe_event(self, client: str = "a client") -> str:
-        """Return a sentence such as ``host cp2 loses power``."""
+    def describe_event(self, client: str = "a client", victim: str = "the procedure") -> str:
+        """Return a sentence such as ``host cp2 loses power``. A kill ends the ``victim``."""
         if isinstance(self.event, Action):
             return self.event.sentence()
         pause = format_seconds(self.place.pause)
         second = self.place.second
         writes = "the last write" if second == 1 else f"the last {second} writes"
         return _SENTENCES[self.event].format(
-            second, client=client, pause=pause, writes=writes, call=self.place.call
+            second, client=client, victim=victim, pause=pause, writes=writes, call=self.place.call
         )
 
     def describe_length(self) -> str:

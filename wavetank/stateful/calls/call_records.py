@@ -36,6 +36,7 @@ class CallRecord:
     - ``contents``: a client's transaction or patch, which takes the place of the arguments.
     - ``endpoint``: the member of etcd that the caller has chosen, or None.
     - ``answered``: if others ran before it had its result, the number of records and the second.
+    - ``is_killed``: its client was killed there, and the procedure went on.
     - ``interrupted``: if it only marks an interruption, the call before or after which that fell.
     """
 
@@ -55,6 +56,7 @@ class CallRecord:
     contents: str = ""
     endpoint: int | None = None
     answered: tuple[int, float] | None = None
+    is_killed: bool = False
     interrupted: CallRecord | None = None
 
     def __str__(self) -> str:
@@ -71,6 +73,11 @@ class CallRecord:
     def client_name(self) -> str:
         """A text such as ``client 1``."""
         return f"client {self.client}" if self.client else "the procedure"
+
+    @property
+    def victim(self) -> str:
+        """What a kill at this call has ended."""
+        return self.client_name if self.is_killed else "the procedure"
 
     @property
     def is_interruption(self) -> bool:

@@ -20,6 +20,7 @@ from wavetank.core.traces.places import (
     Interruption,
     Place,
     When,
+    format_seconds,
 )
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.interface import Action
@@ -68,6 +69,11 @@ class Injector:
         """Whether a kill is planned, and has not happened."""
         return any(each.event is Interruption.KILL for each in self._pending)
 
+    @property
+    def has_killed(self) -> bool:
+        """Whether the procedure or a client has been killed. A run has only one kill."""
+        return self._has_happened(Interruption.KILL)
+
     def visit(self, place: Place) -> Action | None:
         """Return the next action of a place, or kill the rule, or list what is possible there."""
         __tracebackhide__ = True
@@ -92,7 +98,10 @@ class Injector:
         if self.place_list is not None:
             assert self._rule_run.call is not None
             position = self._rule_run.call.position
-            self.place_list.note(place, position, may_kill=self._may_kill)
+            kills_client = self._may_kill and self._rule_run.client_restart is not None
+            self.place_list.note(
+                place, position, may_kill=self._may_kill, kills_client=kills_client
+            )
         return None
 
     def delay_before(self, call: PresentCall) -> int:
@@ -140,8 +149,8 @@ class Injector:
 
     @property
     def _may_kill(self) -> bool:
-        is_allowed = self._options.restart_after is not None
-        return is_allowed and not self._has_happened(Interruption.KILL)
+        restarts = self._options.restart_after, self._rule_run.client_restart
+        return restarts != (None, None) and not self.has_killed
 
     def _early_repairs(self) -> list[Action]:
         return early_repairs(self._execution, self._options, self._log.injected)
@@ -231,13 +240,20 @@ class Injector:
         if call is None:
             assert self._rule_run.call is not None
             call = self._rule_run.call.record
-        is_second_run = self._has_happened(Interruption.KILL)
+        is_second_run = self.has_killed and self._log.killed_client in (0, call.client)
+        restart = self._rule_run.client_restart if injection.event is Interruption.KILL else None
+        if restart is not None:
+            self._log.killed_client = call.client
+            call.is_killed = True
         call.injected.append(injection)
-        text = describe_injection(injection, call.site, is_second_run=is_second_run)
+        text = describe_injection(
+            injection, call.site, is_second_run=is_second_run, victim=call.victim
+        )
         if call.is_interruption:
             text = call.describe_interruption()
         if injection.event is Interruption.KILL:
-            text += f", and runs again {self._options.restart_after} s later"
+            seconds = self._options.restart_after if restart is None else format_seconds(restart)
+            text += f", and runs again {seconds} s later"
         interruption = injection.event if isinstance(injection.event, Interruption) else None
         steps = len(execution.run.actions)
         source = tuple(map(str, call.site))

@@ -36,6 +36,7 @@ class RuleLog:
     - ``losses``: for each call that the network has failed, the number of actions before the loss,
       the call, and whether only its reply was lost.
     - ``has_held_write``: whether one of its writes has timed out, and could still have arrived.
+    - ``killed_client``: the number of the client that has been killed alone, or 0.
     - ``failure``: the error with which a procedure's own code has failed, in one line.
     - ``library_work``: an estimate of its libraries' and servers' work, in a cluster's small steps.
     """
@@ -56,6 +57,7 @@ class RuleLog:
     losses: list[tuple[int, CallRecord, bool]] = field(factory=list)
     has_held_write: bool = False
     library_work: int = 0
+    killed_client: int = 0
     failure: str = ""
 
     def note_library_work(self, cost: int) -> None:

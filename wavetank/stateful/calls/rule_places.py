@@ -189,7 +189,7 @@ class PlaceList:
         """Record that the present call has failed. A repair now lets the next one succeed."""
         self._places_before_failure = self._places_before_failure or len(self._repair_places)
 
-    def note(self, place: Place, call: int, *, may_kill: bool) -> None:
+    def note(self, place: Place, call: int, *, may_kill: bool, kills_client: bool) -> None:
         """Record the present place, unless nothing has changed since the last one of its wait."""
         state = self._execution.run.state
         if place.when is When.DURING and not self._is_new_in_wait(place, state):
@@ -197,7 +197,7 @@ class PlaceList:
         if place.when is When.BEFORE:
             self._state_before_call = state
         events = self._add(place, call, state).interruptions
-        if may_kill and self._is_new_kill():
+        if kills_client or (may_kill and self._is_new_kill()):
             events.append(Interruption.KILL)
 
     def note_end_of_call(self, call: int, seconds: int) -> None:
@@ -235,10 +235,13 @@ class PlaceList:
         return control_plane_roles(old) != control_plane_roles(new) or has_cluster_changed(old, new)
 
     def _snapshot(self) -> tuple[Any, Any]:
-        return self._execution.run.state, copy_containers(self._execution.users_attributes())
+        rule_run = self._execution.rule_run
+        file_changes = rule_run.runtime.file_changes if rule_run and rule_run.runtime else 0
+        attributes = copy_containers(self._execution.users_attributes())
+        return self._execution.run.state, [file_changes, attributes]
 
     def _is_new_kill(self) -> bool:
-        """What follows a kill depends only on the cluster and on the machine's attributes."""
+        """What follows a kill depends on the cluster, on files and on the machine's attributes."""
         old_state, old_attributes = self._last_kill
         state, attributes = self._last_kill = self._snapshot()
         return state is not old_state or not is_same_snapshot(old_attributes, attributes)

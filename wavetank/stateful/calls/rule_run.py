@@ -11,6 +11,8 @@ import sys
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, nullcontext
+from contextvars import copy_context
+from functools import partial
 from inspect import unwrap
 from math import ceil
 from types import FrameType
@@ -39,10 +41,17 @@ from wavetank.stateful.calls.concurrency.tasks import TaskKind
 from wavetank.stateful.calls.endless_loops import LoopDetector
 from wavetank.stateful.calls.foreign_clocks import ForeignClockGuard
 from wavetank.stateful.calls.injector import Injector
+from wavetank.stateful.calls.processes.asserted_variables import describe_asserted_variable
+from wavetank.stateful.calls.processes.exit_handlers import run_exit_handlers
+from wavetank.stateful.calls.processes.killed_code import Halting, KilledCode
+from wavetank.stateful.calls.processes.processes import Processes
 from wavetank.stateful.calls.rule_errors import RuleErrors
 from wavetank.stateful.calls.rule_log import RuleLog
 from wavetank.stateful.calls.unwinding import Unwind, failure_of_exit, is_exit_expected
 from wavetank.stateful.calls.user_clock import clock_of
+from wavetank.stateful.module_state.fresh_runs import running_procedure
+from wavetank.stateful.module_state.savepoints import files_of_class
+from wavetank.stateful.module_state.sharing import sharing_of_test
 from wavetank.stateful.options.rule_options import RuleOptions
 from wavetank.stateful.pass_warnings import Unreached, is_plain_test, note_gap
 from wavetank.stateful.runtime.callers import NotSimulated, users_line
@@ -52,6 +61,7 @@ from wavetank.stateful.user_code.call_sites import (
     STATE_READ,
     CallName,
     CallSite,
+    SourceLine,
     call_stack,
     method_of,
     site_of,
@@ -66,6 +76,9 @@ T = TypeVar("T")
 
 CALLS_USERS_FUNCTIONS = True
 """Gives a rule that an installed package defines the simulated clock."""
+
+LOCK_CALL = "Lock.acquire"
+"""Stands for a call where a task takes a second lock."""
 
 _INTERRUPTS = (KeyboardInterrupt, ExternalTimeout)
 
@@ -92,7 +105,8 @@ class RuleRun:
     """Runs a ``rule``, and records what happens in ``log``. Its ``injector`` follows the ``plan``.
 
     ``began`` is the clock when it was called, and ``call`` is the call that it is making.
-    A procedure ``has_process`` from its call until its tasks have ended.
+    A procedure ``has_process`` from its call until its tasks have ended. It ``is_killed`` from a
+    kill until then. ``halting`` surrounds each function through which a kill could reach its code.
     """
 
     def __init__(
@@ -116,13 +130,16 @@ class RuleRun:
         self._unwind: Unwind | None = None
         self._runner: FrameType
         self._forced_exit = ExitStack()
-        self._undo_cleanup: Callable[[], None] = lambda: None
         self._unshown_contents: list[tuple[CallRecord, str]] = []
         self._foreign_clocks = ForeignClockGuard(execution.time, self.stop)
         self.log = RuleLog()
         self.injector = Injector(execution, self, options, plan)
         self._errors = RuleErrors(execution, rule, self.log)
-        self.runtime = Runtime(execution, self) if options.is_procedure else None
+        self.runtime: Runtime | None = None
+        self.killed_code = KilledCode()
+        self.halting = Halting(self._halt_if_killed)
+        self.is_killed = False
+        self.clients_call: CallRecord
         self.clients: Scheduler | None = None
         self.has_process = False
 
@@ -147,11 +164,8 @@ class RuleRun:
         try:
             with execution.running_rule(self), clock_of(execution), ExitStack() as patches:
                 patches.enter_context(slice_limits)
-                if self.runtime is not None:
-                    patches.enter_context(repeatable_randomness(earlier))
-                    patches.enter_context(self._foreign_clocks)
-                    patches.enter_context(self.runtime)
-                    execution.machine._wavetank_start_servers(self.runtime)
+                if is_procedure:
+                    self._start_runtime(patches, earlier)
                 result = self._run_to_end(function, arguments)
         except BaseException as error:
             if self._errors.is_own(error):
@@ -162,6 +176,19 @@ class RuleRun:
             self._note_effect()
         self.log.place_list = self.injector.place_list
         return result
+
+    def _start_runtime(self, stack: ExitStack, seed: int) -> None:
+        machine = self._execution.machine
+        modules = stack.enter_context(running_procedure())
+        modules.note_files(files_of_class(type(machine)))
+        processes = Processes(modules, stack.enter_context(repeatable_randomness(seed)))
+        stack.enter_context(self._foreign_clocks)
+        self.runtime = Runtime(self._execution, self, processes)
+        stack.enter_context(self.runtime)
+        machine._wavetank_start_servers(self.runtime)
+        if self._options.restart_after is not None:
+            self.runtime.prepare_kills()
+        stack.callback(self._unwind_killed_code, self.runtime)
 
     def _note_effect(self) -> None:
         """A procedure that gives up at its first check is safe, but that shows nothing."""
@@ -189,50 +216,83 @@ class RuleRun:
                 raise
         unwind = self._unwind
         self._unwind = None
+        self._warn_of_handler(unwind)
+        if (error := unwind.error) is not None:
+            raise error.with_traceback(error.__traceback__ or unwind.origin or unwind.__traceback__)
+        self._wait_for_restart()
+        return self._run_to_end(function, unchanged)
+
+    def _warn_of_handler(self, unwind: Unwind) -> None:
         if unwind.retried_line is not None:
             self.warn(
                 "handler",
                 f"retries in a loop that catches every exception, even Ctrl-C "
                 f"({unwind.retried_line}); write `except Exception:`",
             )
-        if (error := unwind.error) is not None:
-            raise error.with_traceback(error.__traceback__ or unwind.origin or unwind.__traceback__)
-        self._wait_for_restart()
-        return self._run_to_end(function, unchanged)
 
     def _call_function(self, function: Callable[..., T], arguments: dict[str, Any]) -> T | None:
         __tracebackhide__ = True
         self._runner = sys._getframe()
         try:
-            with self._as_process():
+            if self.runtime is None:
                 return function(**arguments)
+            main = partial(self._call_main, self.runtime, function, arguments)
+            with self._as_process(self.runtime):
+                if not self._may_be_killed:
+                    return copy_context().run(main)
+                with self._execution.kubectl.for_other_client():
+                    result = self.killed_code.call_haltable(main)
+                self.raise_if_stopped()
+                return result
         except SystemExit as request:
             if not self._options.is_procedure:
                 raise
             is_plain = is_plain_test(self._execution.machine)
-            if is_plain and is_exit_expected(self._runner):
+            if is_plain and is_exit_expected(sys._getframe()):
                 raise
             if request.code not in (None, 0):
                 raise failure_of_exit(request, is_plain_test=is_plain) from None
             return None
 
+    @property
+    def _may_be_killed(self) -> bool:
+        return self.injector.plans_kill and self._options.restart_after is not None
+
+    def _call_main(
+        self, runtime: Runtime, function: Callable[..., T], arguments: dict[str, Any]
+    ) -> T:
+        __tracebackhide__ = True
+        self._runner = sys._getframe()
+        try:
+            result = function(**arguments)
+        except SystemExit:
+            self._exit(runtime)
+            raise
+        self._exit(runtime)
+        return result
+
+    def _exit(self, runtime: Runtime) -> None:
+        __tracebackhide__ = True
+        if self._unwind is None and self.clients is None:
+            run_exit_handlers(runtime.processes.procedure)
+        elif self._unwind is None and self.clients is not None:
+            self.clients.exit_process(runtime.processes.procedure)
+
     @contextmanager
-    def _as_process(self) -> Iterator[None]:
+    def _as_process(self, runtime: Runtime) -> Iterator[None]:
         """End a procedure's threads with the block. A failure that a library hid comes first."""
         __tracebackhide__ = True
-        if self.runtime is None:
-            yield
-            return
+        machine = self._execution.machine
+        surviving = partial(sharing_of_test, runtime.processes.modules, machine, (), None)
+        runtime.processes.begin(surviving if self._may_be_killed else None)
         self.has_process = True
         try:
             yield
-            if self.clients is not None and self._unwind is None:
-                self.clients.wait_for_threads()
         finally:
-            hidden = self.runtime.hidden_failure()
-            self._end_process(self.runtime)
-            if self.log.library_work:
-                self._run_finalizers()
+            hidden = runtime.hidden_failure()
+            self._end_process(runtime)
+            if not self.killed_code.halted:
+                self._run_finalizers(runtime)
             if hidden is not None and not isinstance(sys.exception(), _INTERRUPTS):
                 self.stop(hidden)
 
@@ -244,31 +304,81 @@ class RuleRun:
         finally:
             self.has_process = False
             self.clients = None
+            if self.is_killed:
+                runtime.release_locks_of(self)
+            runtime.processes.end(is_killed=self.is_killed, has_had_tasks=runtime.has_had_tasks)
             runtime.end_process()
+            self.is_killed = False
+        if self._code is not None and runtime.processes.changed:
+            problem = describe_asserted_variable(runtime.processes.changed, self._code.co_filename)
+            if problem:
+                self.warn("variable", problem)
 
-    def _run_finalizers(self) -> None:
+    def _unwind_killed_code(self, runtime: Runtime) -> None:
+        """Let it end at last. Undo what its ``finally`` blocks store, and refuse their calls."""
+        if not self.killed_code.halted:
+            return
+        with ExitStack() as stack:
+            stack.callback(self._run_finalizers, runtime)
+            stack.callback(runtime.end_process)
+            stack.callback(restore_point(self._execution.machine))
+            stack.enter_context(runtime.processes.without_effect())
+            stack.enter_context(self._execution.kubectl.for_other_client())
+            while self.killed_code.halted:
+                stack.callback(self._unwind_halted, self.killed_code.halted.pop())
+
+    def _unwind_halted(self, resume: Callable[[], object]) -> None:
+        outer = self._unwind
+        unwind = self._unwind = Unwind(None, self._runner)
+        try:
+            with self._forced_exit:
+                resume()
+        except BaseException as error:
+            if isinstance(error, _INTERRUPTS):
+                raise
+        finally:
+            self._unwind = outer
+        self._warn_of_handler(unwind)
+
+    def _run_finalizers(self, runtime: Runtime) -> None:
         """Run those of the ended process now, while every call and wait is refused."""
         unwind = self._unwind
         self._unwind = Unwind(None, self._runner)
         try:
-            finalize_young_objects()
+            runtime.processes.drop_ended()
+            if self.log.library_work:
+                finalize_young_objects()
         finally:
             self._unwind = unwind
 
     def _wait_for_restart(self) -> None:
-        """Undo what ``finally`` blocks have stored, since a killed process runs none."""
         execution = self._execution
-        self._undo_cleanup()
         if seconds := self._options.restart_after:
             with self._in_call(self.new_record(RESTART_CALL, ())) as call:
                 execution.time.take_fair_steps(execution.time.timing.run_for(seconds))
                 call.record.result = ""
 
+    @property
+    def client_restart(self) -> float | None:
+        """The seconds after which the running client would restart, if it can be killed alone."""
+        clients = self.running_clients
+        return clients.options.restart_after if clients and clients.present.client else None
+
     def kill(self) -> NoReturn:
-        """End the process of a procedure, which then runs again."""
+        """End the process of the running client or else of the procedure, which then runs again."""
         __tracebackhide__ = True
-        self._undo_cleanup = restore_point(self._execution.machine)
+        if self.clients is not None and (seconds := self.client_restart) is not None:
+            self.clients.kill_client(seconds)
+        self.is_killed = True
         self.stop(None)
+
+    def _halt_if_killed(self) -> None:
+        __tracebackhide__ = True
+        task = self.clients.running if self.clients else None
+        if task is None and self.is_killed:
+            self.killed_code.halt_procedure()
+        elif task and task.kind is not TaskKind.CONNECTION and (task.is_killed or self.is_killed):
+            task.halt()
 
     def stop(self, error: BaseException | None) -> NoReturn:
         """End the rule with an error that it cannot catch, or kill it."""
@@ -368,7 +478,25 @@ class RuleRun:
         __tracebackhide__ = True
         for record, contents in self._unshown_contents:  # only the report of a race shows them
             record.note_contents(contents)
+        runtime = self.runtime
+        assert runtime is not None
+        assert self.call is not None
+        self.clients_call = self.call.record
+        runtime.prepare_clients()
+        if options.restart_after is not None:
+            runtime.prepare_kills()
+        modules = runtime.processes.modules
+        machine = self._execution.machine
+        runtime.processes.fork(partial(sharing_of_test, modules, machine, functions, self._runner))
         return self.scheduler.run(functions, options)
+
+    def pass_lock_point(self, caller: FrameType) -> None:
+        """Pass the switch point of a task that holds one lock, and is about to take another."""
+        __tracebackhide__ = True
+        assert self.clients is not None
+        with self.halting:
+            self._continue_unwinding(caller)
+            self.clients.interrupter.pass_lock_point(self._record_of_task(LOCK_CALL, caller))
 
     @property
     def may_run_clients(self) -> bool:
@@ -386,6 +514,13 @@ class RuleRun:
         """Whether ``within`` ends it if it never finishes."""
         return self._options.within is not None
 
+    @property
+    def has_time_left(self) -> bool:
+        """Whether it has ``within``. That ends it once it has no time left."""
+        __tracebackhide__ = True
+        self.check_deadline()
+        return self.has_deadline
+
     @contextmanager
     def outside_call(self) -> Iterator[None]:
         """Put the present call aside, while other clients make theirs."""
@@ -400,12 +535,13 @@ class RuleRun:
         """Read the state as a call of the running client, at which nothing can be injected."""
         __tracebackhide__ = True
         self._continue_unwinding(caller)
-        record = self._begin_call(CallName(STATE_READ), caller)
-        record.result = f"clock={self._execution.time.clock}"
-        self.log.records.append(record)
-        state = read()
-        assert self.clients is not None
-        self.clients.interrupter.after_call(record)
+        with self.halting:
+            record = self._begin_call(CallName(STATE_READ), caller)
+            record.result = f"clock={self._execution.time.clock}"
+            self.log.records.append(record)
+            state = read()
+            assert self.clients is not None
+            self.clients.interrupter.after_call(record)
         return state
 
     # Its calls.
@@ -430,6 +566,11 @@ class RuleRun:
     def making_call(self, name: CallName, caller: FrameType) -> Iterator[CallRecord]:
         """Run the block as one call of the rule, after what is planned before it."""
         __tracebackhide__ = True
+        with self.halting:
+            yield from self._make_call(name, caller)
+
+    def _make_call(self, name: CallName, caller: FrameType) -> Iterator[CallRecord]:
+        __tracebackhide__ = True
         self._continue_unwinding(caller)
         if self.is_procedure:
             self._foreign_clocks.look()
@@ -450,7 +591,8 @@ class RuleRun:
                 record.result = f"raised {type(error).__name__}"
             raise
         except BaseException as error:  # such as Ctrl-C, which no handler may swallow
-            if self._options.is_procedure and not isinstance(error, Unwind | SystemExit):
+            is_own = self.runtime is None or error is self.runtime.processes.present.raised
+            if not (is_own or isinstance(error, Unwind | SystemExit)):
                 self._unwind = Unwind(error, self._runner)
             raise
         if (clients := self.running_clients) is not None:
@@ -465,28 +607,42 @@ class RuleRun:
             stack = call_stack(caller, self._code)
             self._check_progress(name, site_of(stack))
             record = evolve(self.new_record(str(name), site_of(stack)), stack=stack)
+            self._note_stack(stack, caller)
             if self.clients is not None and method_of(name) != "concurrently":
+                self.clients.note_procedures_call()
                 self.clients.interrupter.pass_procedures_point(record, When.BEFORE)
                 record.note_start(self.second, len(self._execution.run.actions))
             return record
-        assert self.runtime is not None
         self.check_deadline()
         self._loops.note_progress()
-        task = self.clients.running.principal
-        origin = self.runtime.origin(caller)
-        thread = task.name.partition(" of ")[0]
-        is_thread = task.kind is TaskKind.THREAD and not task.is_librarys_thread
-        record = evolve(
-            self.new_record(str(name), site_of(origin.lines)),
-            stack=origin.stack,
-            client=self.clients.running.client,
-            function=f"{origin.function}, {thread}" if is_thread else origin.function,
-            is_background=task.is_background,
-        )
+        record = self._record_of_task(str(name), caller)
+        self._note_stack(record.stack, caller)
         self.clients.note_call(record, caller)
         self.clients.interrupter.before_call(record)
         record.note_start(self.second, len(self._execution.run.actions))
         return record
+
+    def _record_of_task(self, name: str, caller: FrameType) -> CallRecord:
+        assert self.runtime is not None
+        assert self.clients is not None
+        task = self.clients.present.principal
+        origin = self.runtime.origin(caller)
+        thread = task.name.partition(" of ")[0]
+        is_thread = task.kind is TaskKind.THREAD and not task.is_librarys_thread
+        return evolve(
+            self.new_record(name, site_of(origin.lines)),
+            stack=origin.stack,
+            client=self.clients.present.client,
+            function=f"{origin.function}, {thread}" if is_thread else origin.function,
+            is_background=task.is_background,
+        )
+
+    def _note_stack(self, stack: Sequence[SourceLine], caller: FrameType) -> None:
+        """A library that makes a call is a part of the program. End an endless recursion."""
+        __tracebackhide__ = True
+        if self.runtime is not None:
+            self.runtime.processes.modules.note_files([each.file for each in stack])
+            self.runtime.check_depth(caller, self._runner)
 
     def _delay(self, call: PresentCall) -> None:
         """Let the planned time pass before a call. It is no part of that call, and has no place."""

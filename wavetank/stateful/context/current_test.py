@@ -18,6 +18,7 @@ from wavetank.stateful.hypothesis_api.contexts import (
     machine_factory_of_test,
 )
 from wavetank.stateful.hypothesis_api.overhead import reduced_gc_frequency
+from wavetank.stateful.module_state.fresh_runs import fresh_runs
 from wavetank.stateful.options.cluster_defaults import PRESENT_DEFAULTS
 from wavetank.stateful.options.reading import reading_as
 from wavetank.stateful.options.trace_defaults import defaults_of_trace
@@ -32,7 +33,12 @@ _RUNNING_TEST: ContextVar[MachineTest | None] = ContextVar("running_test", defau
 @contextmanager
 def running(test: MachineTest) -> Iterator[MachineTest]:
     """Make the instances that the block constructs belong to this test, under its guard."""
-    with setting(_RUNNING_TEST, test), reading_as(test.options), guarding(test.refusals):
+    with (
+        setting(_RUNNING_TEST, test),
+        reading_as(test.options),
+        guarding(test.refusals),
+        fresh_runs(test.machine),
+    ):
         yield test
 
 

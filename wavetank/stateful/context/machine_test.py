@@ -26,6 +26,7 @@ from wavetank.stateful.hypothesis_api.contexts import (
     run_in_hypothesis_test,
 )
 from wavetank.stateful.hypothesis_api.overhead import reduced_gc_frequency
+from wavetank.stateful.module_state.fresh_runs import fresh_runs
 from wavetank.stateful.options.cluster_defaults import PRESENT_DEFAULTS, ClusterDefaults
 from wavetank.stateful.options.definitions import MachineDefinitions, definitions_of
 from wavetank.stateful.options.filters import watching_queries
@@ -109,7 +110,7 @@ class MachineTest:
         self, wanted: settings, phase: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs
     ) -> T:
         """Call a phase as if in a test case: with the injected bug, ``note`` and ``assume``."""
-        with self.case_conditions():
+        with self.case_conditions(), fresh_runs(self.machine):
             return run_in_hypothesis_test(partial(phase, *args, **kwargs), wanted)
 
     # Hypothesis's decorators and options.

@@ -4,13 +4,14 @@ The search lists the places of one run, and injects at them in later runs. It ne
 place of a call with a random name, or of one that only the first run makes.
 
 Calls are compared by their line and by the name of their place. Where clients or libraries have
-passed and then fail after the same events, an earlier run has caused that, and it is no race.
+passed and then fail after the same events, an earlier run has caused that, and it is no race. The
+first run is repeated before any verdict, which shows what the others have left behind.
 """
 
 from __future__ import annotations
 
-from collections.abc import Hashable
-from typing import TYPE_CHECKING, Any
+from collections.abc import Callable, Hashable
+from typing import TYPE_CHECKING, Any, TypeAlias
 
 from hypothesis.errors import FailedHealthCheck
 
@@ -18,19 +19,23 @@ from wavetank.core.errors import BadInput
 from wavetank.core.secrets.secret_texts import hide_in_message
 from wavetank.model.interface import Action
 from wavetank.stateful.calls.rule_log import RuleLog
-from wavetank.stateful.execution.scripts import RuleInvocation
+from wavetank.stateful.execution.scripts import MachineFailure, MachineScript, RuleInvocation
+from wavetank.stateful.execution.step_runners import UncachedStepRunner
 from wavetank.stateful.pass_warnings import Undecided
 from wavetank.stateful.user_code.call_sites import method_of
 
 if TYPE_CHECKING:
     from wavetank.stateful.execution.execution import Execution
 
+Rerun: TypeAlias = Callable[[Any, MachineScript], object]
+"""Plays a script on a new instance like the given one."""
+
 UNREPEATABLE = "unrepeatable "
 """Followed by a procedure's name, the key of its gap."""
 
 _CAUSES = (
-    "the likely cause is state in a module, such as a cache, a pool or a list that runs share; "
-    "create it in __init__ or in the procedure, and use no random names or real time"
+    "the likely cause is state that outlasts a run, such as a file, a closure, an iterator or a "
+    "mock; create it in __init__ or in the procedure, and use no real time"
 )
 
 MAX_HISTORIES = 100_000
@@ -48,6 +53,17 @@ class DeterminismCheck:
         self._next_calls: dict[int, str] = {}
         self._passed: set[int] = set()
         self.differences: dict[str, str] = {}
+        self._first_run: tuple[Execution[Any], MachineScript, int] | None = None
+
+    def repeat_first_run(self, rerun: Rerun) -> None:
+        """Raise ``CallNotRepeated`` if the first run now ends otherwise, or any has differed."""
+        __tracebackhide__ = True
+        if self._first_run is None:
+            return
+        execution, script, _ = self._first_run
+        rerun(execution.machine, script)
+        for difference in self.differences.values():
+            raise CallNotRepeated(f"{type(execution.machine).__name__} is undecided: {difference}")
 
     def compare(self, execution: Execution[Any], name: str, log: RuleLog) -> None:
         """Compare the call of a procedure that has just ended with those of earlier runs."""
@@ -67,9 +83,17 @@ class DeterminismCheck:
         self, execution: Execution[Any], name: str, log: RuleLog, history: int
     ) -> None:
         __tracebackhide__ = True
-        if log.injected or not (log.clients or log.library_work):
+        if log.injected:
             return
         history = hash((history, execution.spans[-1].start, repr(execution.start)))
+        is_real = isinstance(execution.start, UncachedStepRunner)
+        if self._first_run is None and log.seconds is not None and not is_real:
+            entries = tuple(each.entry for each in execution.spans)
+            script = MachineScript(entries, start=execution.start, fair_time=execution.fair_time)
+            self._first_run = execution, script, history
+        is_first_run = self._first_run is not None and self._first_run[2] == history
+        if not (is_first_run or log.clients or log.library_work):
+            return
         if log.seconds is not None:
             self._passed.add(history)
         elif log.failure and history in self._passed:
@@ -122,3 +146,13 @@ def _entry_key(entry: Action | RuleInvocation) -> Hashable:
     if not isinstance(entry, RuleInvocation):
         return entry
     return entry.rule, repr(entry.arguments)
+
+
+def unconfirmed(failure: MachineFailure) -> CallNotRepeated:
+    """Return the error for a failure that a new instance does not have after the same steps."""
+    error = f"{type(failure.error).__name__}: {failure.error}".partition("\n")[0][:200]
+    problem = (
+        f"{failure.machine.__name__} is undecided: {failure.name} does not repeat itself: it "
+        f"failed ({error}), and after the same events in another run it did not; {_CAUSES}"
+    )
+    return CallNotRepeated(hide_in_message(problem))

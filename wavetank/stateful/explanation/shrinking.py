@@ -24,6 +24,7 @@ from wavetank.model.interface import Action
 from wavetank.search.assumptions.assumptions import Assumptions
 from wavetank.stateful.context.drawn_assumptions import plainest
 from wavetank.stateful.context.generated_starts import start_generator
+from wavetank.stateful.execution.determinism import unconfirmed
 from wavetank.stateful.execution.execution import build_violation_error
 from wavetank.stateful.execution.script_replay import rerun_script
 from wavetank.stateful.execution.scripts import (
@@ -33,6 +34,7 @@ from wavetank.stateful.execution.scripts import (
     ScriptEntries,
 )
 from wavetank.stateful.execution.shared_steps import SharedSteps
+from wavetank.stateful.execution.step_runners import UncachedStepRunner
 from wavetank.stateful.explanation.argument_shrinking import shrink_arguments
 from wavetank.stateful.explanation.entry_shrinking import shrink_entries
 from wavetank.stateful.options.definitions import MachineKind, definitions_of
@@ -74,8 +76,11 @@ class _Shrinker:
 
     def shrink(self) -> MachineFailure:
         """Simplify the durations, then the entries and their contents, and last the cluster."""
+        self._machine._wavetank_test.cluster.determinism.repeat_first_run(rerun_script)
         self._found = self._with_plainest_draws()
         entries = self._first_attempt()
+        if entries is None and _has_repeatable_procedure(self._found):
+            raise unconfirmed(self._found) from None
         if entries is None:
             self._found.error.add_note("Not shrunk: the run does not repeat on a new machine.")
             return self._found
@@ -196,6 +201,11 @@ class _Shrinker:
                 if again is not None and again.script.entries == script.entries:
                     return again
         return None
+
+
+def _has_repeatable_procedure(failure: MachineFailure) -> bool:
+    """Real components have races of their own."""
+    return bool(failure.procedures) and not isinstance(failure.start, UncachedStepRunner)
 
 
 def _simpler_injections(inside: tuple[Injection, ...]) -> Iterator[tuple[Injection, ...]]:

@@ -47,7 +47,7 @@ class Callbacks:
         __tracebackhide__ = True
         execution = present_execution()
         clients = execution and execution.running_clients
-        process = (end.runtime, clients.present.client if clients else 0)
+        process = end.runtime.processes.of_client(clients.present.client if clients else 0)
         has_thread = process in self._pending
         self._pending.setdefault(process, {}).setdefault(end, []).append(callback)
         if not has_thread:

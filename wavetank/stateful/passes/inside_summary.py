@@ -102,7 +102,9 @@ def _gaps(covered: InsideCoverage, name: str, rule: RuleOptions, has_faults: boo
     elif rule.is_procedure and not has_faults:
         yield detail(f"faults in {name}, because the machine allows none")
     if rule.is_procedure and rule.restart_after is None:
-        yield with_brief(f"killing {name} (set restart_after)", f"killing {name}")
+        kills_clients = (name, Interruption.KILL.value) in covered.kinds
+        gap = f"killing all of {name}" if kills_clients else f"killing {name}"
+        yield with_brief(f"{gap} (set restart_after)", gap)
     if rule.is_procedure and not rule.lost_replies:
         yield with_brief(
             f"lost requests and lost replies in {name} (set lost_replies)",

@@ -77,7 +77,7 @@ def _in_order_of_effect(records: Sequence[CallRecord]) -> list[CallRecord]:
         if call.answered is not None:
             count, second = call.answered
             calls.append((count - 0.5, evolve(call, second=second)))
-        elif call.client and call.result == NOT_RETURNED:
+        elif call.client and call.result == NOT_RETURNED and not call.is_killed:
             calls.append((position, evolve(call, result="still waiting")))
         elif method_of(call.name) != "concurrently":
             calls.append((position, call))
@@ -135,7 +135,7 @@ def _format(call: CallRecord, file: str, width: int) -> Iterator[str]:
     def mark(injection: Injection) -> str:
         place = injection.place
         when = f", {place.second:,} s into that call" if place.when is When.DURING else ""
-        event = injection.describe_event() + when + injection.describe_length()
+        event = injection.describe_event(victim=call.victim) + when + injection.describe_length()
         return f"{'>>>':>7}  injected: {event}"
 
     if call.is_interruption:

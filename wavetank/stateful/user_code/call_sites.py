@@ -93,10 +93,12 @@ def is_wait(call: str) -> bool:
     return call.startswith(_WAITS)
 
 
-def describe_injection(injection: Injection, site: CallSite, *, is_second_run: bool) -> str:
+def describe_injection(
+    injection: Injection, site: CallSite, *, is_second_run: bool, victim: str
+) -> str:
     """Return a sentence such as ``host cp2 loses power while line 24 waits``."""
     place = injection.place
-    event = injection.describe_event()
+    event = injection.describe_event(victim=victim)
     if place.call == RESTART_CALL:
         return f"{event} while the procedure is down"
     line = f"line {site[0].number}"

@@ -3,8 +3,8 @@
 A client is a process. Its threads and connections wake each other, and until all of them wait, that
 is still the client's turn: the search has no choice there.
 
-Clients share their modules, and so a thread that a library keeps in a pool. Such a thread works for
-the client that has woken it last.
+Clients share a library's thread that is older than they are, or that is in a pool which the test
+has given to them. Such a thread works for the client that has woken it last.
 """
 
 from __future__ import annotations

@@ -1,10 +1,11 @@
 """Decides which task has the turn and where one is interrupted, and lists the alternatives.
 
 The first task that can run does so, unless a *turn* of another is planned. An *interruption* falls
-at a *switch point*, just before or after a call, a read or a wait. A *switch* lets all other tasks
-go first, and a *pause* also holds the whole client back while time passes. A client that is *cut
-off* goes on, but its requests are held up (``clients/network.py``). The number of interruptions
-bounds the search, and turns are free, as in context bounding (Musuvathi and Qadeer, PLDI 2007).
+at a *switch point*: just before or after a call, a read or a wait, or between two nested locks. A
+*switch* lets all other tasks go first, and a *pause* also holds the whole client back while time
+passes. A client that is *cut off* goes on, but its requests are held up (``clients/network.py``).
+The number of interruptions bounds the search, and turns are free, as in context bounding (Musuvathi
+and Qadeer, PLDI 2007).
 """
 
 from __future__ import annotations
@@ -98,6 +99,12 @@ class Interrupter:
                 self._count(call)
             self._pass_point(call, when)
 
+    def pass_lock_point(self, record: CallRecord) -> None:
+        """Pass the switch point before a task takes a second lock. That is no call."""
+        __tracebackhide__ = True
+        self._count(record)
+        self._pass_point(record, When.BEFORE, may_pause=False)
+
     def _count(self, call: CallRecord) -> None:
         """Several connections of one event loop can each have a call in flight."""
         self._runtime.numbers[name := self._name_in_places(call)] += 1
@@ -112,7 +119,7 @@ class Interrupter:
         name = self._name_in_places(call)
         return Place(name, self._call_numbers[self._scheduler.present], when)
 
-    def _pass_point(self, call: CallRecord, when: When) -> None:
+    def _pass_point(self, call: CallRecord, when: When, *, may_pause: bool = True) -> None:
         """Interrupt the running task if that is planned here, or else list that it could be."""
         __tracebackhide__ = True
         task = self._scheduler.present
@@ -129,7 +136,7 @@ class Interrupter:
         is_renewal = when is When.BEFORE and method_of(call.name) == _RENEWAL
         is_main = not task.principal.is_background
         pause = self._scheduler.pauses.longest_possible(is_renewal=is_renewal and is_main)
-        pause = pause if task.client else 0
+        pause = pause if task.client and may_pause else 0
         self._log.points.append(SwitchPoint(place, call.stack, may_switch, pause))
 
     def _interrupt(self, planned: Injection, place: Place, call: CallRecord) -> None:

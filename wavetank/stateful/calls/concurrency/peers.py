@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 from wavetank.core.interception.connections import BufferedConnection
 from wavetank.core.runs.internal_errors import as_internal_error, is_internal_error
+from wavetank.stateful.calls.concurrency.runaways import Limit
 from wavetank.stateful.calls.failure_kinds import is_test_failure
 from wavetank.stateful.calls.rule_errors import is_violation
 from wavetank.stateful.calls.user_clock import present_execution
@@ -47,6 +48,7 @@ class ClientEnd(BufferedConnection):
         elif data:
             self._task = self._runtime.hand_to_server(self._task, self._run_server)
             self.sent += data
+            self._runtime.check_limit(Limit.UNREAD_BYTES, len(self.sent))
 
     def close(self) -> None:
         """Close the connection."""
@@ -107,6 +109,7 @@ class Peer:
         if not (self.is_closed or self._client.has_ended):
             self._runtime.note_work(len(data) // BYTES_PER_STEP)
             self._client.deliver(data)
+            self._runtime.check_limit(Limit.UNREAD_BYTES, len(self._client.received))
 
     def reset(self) -> None:
         """Break the connection."""

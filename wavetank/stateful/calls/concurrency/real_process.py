@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import select
-import signal
 import ssl
 import subprocess
 from collections.abc import Callable
@@ -61,7 +60,6 @@ def patch_process(runtime: Runtime) -> None:
 
     process = os.getpid()
     before(os, "_exit", partial(refuse_in_task, "os._exit"))
-    before(signal, "pthread_kill", partial(refuse_in_task, "signal.pthread_kill"))
     before(subprocess.Popen, "__init__", start_process)
     before(BaseProcess, "start", start_process)
     before(os, "system", start_process)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import gc
 import sys
+import threading
 from collections import Counter
 from collections.abc import Callable
 from contextlib import ExitStack, suppress
@@ -16,6 +17,7 @@ from typing import TYPE_CHECKING, Any, NoReturn, Self
 
 from wavetank.core.interception.event_loop import DeterministicEventLoop, patch_event_loops
 from wavetank.core.interception.host_names import LOOPBACK, format_address
+from wavetank.core.interception.locks import Locks
 from wavetank.core.interception.patches import Patches
 from wavetank.core.interception.polling import patch_polling
 from wavetank.core.interception.sockets import Sockets
@@ -23,21 +25,23 @@ from wavetank.core.interception.thread_pools import ThreadPools
 from wavetank.core.interception.thread_state import ThreadStates, real_thread_id
 from wavetank.core.interception.threads import patch_threads
 from wavetank.stateful.calls.concurrency.finalizers import silence_late_finalizers
+from wavetank.stateful.calls.concurrency.lock_watcher import LockWatcher
 from wavetank.stateful.calls.concurrency.origins import Origin
 from wavetank.stateful.calls.concurrency.peers import ClientEnd, Peer
-from wavetank.stateful.calls.concurrency.process_signals import patch_signals
 from wavetank.stateful.calls.concurrency.real_process import patch_process
 from wavetank.stateful.calls.concurrency.real_workers import RealWorkers, UnansweredLines
+from wavetank.stateful.calls.concurrency.runaways import Limit
 from wavetank.stateful.calls.concurrency.simulated_network import SimulatedNetwork
 from wavetank.stateful.calls.concurrency.swallowed import FailedAssertions
-from wavetank.stateful.calls.concurrency.tasks import Task, TaskKind
-from wavetank.stateful.calls.concurrency.thread_owners import (
-    forget_thread,
-    note_imported_modules,
-    possible_owners,
-)
+from wavetank.stateful.calls.concurrency.tasks import CALLER, Task, TaskKind
 from wavetank.stateful.calls.concurrency.uncaught import AsyncioTasks, fails_test
+from wavetank.stateful.calls.processes.exit_handlers import patch_exit_handlers
+from wavetank.stateful.calls.processes.identity import patch_identity, patch_thread_lists
+from wavetank.stateful.calls.processes.processes import Process, Processes
+from wavetank.stateful.calls.processes.resources import count_file_changes, patch_resources
+from wavetank.stateful.calls.processes.signals import Signals
 from wavetank.stateful.calls.user_clock import loop_time, patches_of_test
+from wavetank.stateful.module_state.discovery import Variable
 from wavetank.stateful.runtime.callers import NotSimulated, is_called_by_user
 
 if TYPE_CHECKING:
@@ -63,24 +67,29 @@ class Runtime(ExitStack):
     """The ``Threads`` of one run of a procedure. Its ``patches`` last as long as that.
 
     - ``numbers``: counts the tasks and their calls by name, also across a kill.
-    - ``stale_variables``: those of modules that have held a thread when it was ended.
+    - ``processes``: the procedure's and those of its clients.
+    - ``file_changes``: how often they have changed a file, if one of them may be killed.
     """
 
     shortest_poll = 0.0
 
-    def __init__(self, execution: Execution[Any], rule_run: RuleRun) -> None:
+    def __init__(self, execution: Execution[Any], rule_run: RuleRun, processes: Processes) -> None:
         super().__init__()
+        self.processes = processes
         self.patches = Patches()
         self.network = SimulatedNetwork(self, execution.allowed_addresses)
         self.numbers: Counter[str] = Counter()
-        self.stale_variables: list[str] = []
+        self.file_changes = 0
         self.real_workers = RealWorkers(execution.test.state_of(UnansweredLines))
         self._execution = execution
         self._rule_run = rule_run
         self._real_thread = real_thread_id()
         self._connections: list[ClientEnd] = []
         self._coroutines: dict[asyncio.Task[Any], Origin] = {}
-        self._pools = ThreadPools(self)
+        self._pools = ThreadPools(self, processes.owner_of_pool)
+        self._thread_count = 0
+        self._patched: set[object] = set()
+        self._locks: Locks
         self._asyncio_tasks: AsyncioTasks
         self._assertions: FailedAssertions
 
@@ -89,18 +98,38 @@ class Runtime(ExitStack):
         if gc.isenabled():  # a finalizer would make its calls at a random moment of a later run
             gc.disable()
             patches.callback(gc.enable)
-        note_imported_modules()
         sockets = Sockets(self, self.network)
         sockets.patch(patches)
-        patch_threads(patches, self, self.real_workers.start_thread_of_module)
+        start_outside = self.real_workers.start_thread_of_module
+        self._locks = patch_threads(patches, self, start_outside, LockWatcher(self))
         self._pools.patch(patches)
         patch_polling(patches, sockets)
         patch_event_loops(patches, sockets)
         patch_process(self)
-        patch_signals(self)
+        Signals(self).patch()
+        patch_exit_handlers(self)
+        patch_thread_lists(self)
         self._asyncio_tasks = AsyncioTasks(patches, self._rule_run, self._counts_failures)
         self._assertions = FailedAssertions(patches, self._asyncio_tasks, self._counts_failures)
         return self
+
+    def prepare_clients(self) -> None:
+        """Patch what only clients need."""
+        self._patch_once(patch_identity, patch_resources)
+
+    def prepare_kills(self) -> None:
+        """Patch what only a process needs that can be killed."""
+        self._patch_once(patch_resources, count_file_changes)
+
+    def _patch_once(self, *functions: Callable[[Runtime], None]) -> None:
+        for each in functions:
+            if each not in self._patched:
+                self._patched.add(each)
+                each(self)
+
+    def note_file_change(self) -> None:
+        """Record that the user's code changes a file."""
+        self.file_changes += 1
 
     def note_work(self, cost: int) -> None:
         """Add to the estimate of what the libraries have computed."""
@@ -142,6 +171,36 @@ class Runtime(ExitStack):
         name = self._rule_run.scheduler.present.principal.name
         self._rule_run.stop(NotSimulated(f"{self.users_line()}{name} {problem}"))
 
+    def refuse_sharing(self, variable: Variable) -> NoReturn:
+        """End the test, because two clients use an object of which each would have its own."""
+        __tracebackhide__ = True
+        self._rule_run.stop(
+            NotSimulated(
+                f"the test is undecided: two clients use {variable}, and wavetank cannot give each "
+                "its own, as a process would have; let each client create it"
+            )
+        )
+
+    def check_limit(self, limit: Limit, count: int) -> None:
+        """End a run that has too much of something. After an injection, that is a failure."""
+        __tracebackhide__ = True
+        if count > limit.most:
+            if not self._rule_run.log.injected:
+                self.refuse(limit.describe())
+            name = self._rule_run.scheduler.present.principal.name
+            problem = f"it never finishes: {self.users_line()}{name} {limit.describe()}"
+            self._rule_run.stop(AssertionError(problem))
+
+    def check_depth(self, caller: FrameType, runner: FrameType) -> None:
+        """End an endless recursion before Python does, which it might in wavetank's own code."""
+        __tracebackhide__ = True
+        depth = 0
+        frame: FrameType | None = caller
+        while frame is not None and frame is not runner:
+            depth += 1
+            frame = frame.f_back
+        self.check_limit(Limit.FRAMES, depth)
+
     def origin(self, caller: FrameType) -> Origin:
         """Return where the user's code has caused what the running task does in this frame."""
         loop = asyncio._get_running_loop()
@@ -163,8 +222,48 @@ class Runtime(ExitStack):
     def note_task(self, task: asyncio.Task[Any]) -> None:
         """Remember the lines that have created a task of asyncio."""
         if real_thread_id() == self._real_thread and self._rule_run.has_process:
+            self.check_limit(Limit.TASKS, len(self._coroutines) + 1)
+            self._work_for_caller()
             self._coroutines[task] = self.origin(sys._getframe(1))
             self._asyncio_tasks.add(task, sys._getframe(1))
+
+    def _work_for_caller(self) -> None:
+        """The event loop of a library's thread runs the coroutines of several clients."""
+        task = self._rule_run.scheduler.present
+        caller = CALLER.get()
+        if caller not in (None, task) and task.is_librarys_thread:
+            assert caller is not None
+            if not (caller.has_ended or caller.is_halted):
+                task.work_for(caller)
+
+    def after(self, seconds: float) -> float:
+        """Return the time of the simulation at which that many seconds will have passed."""
+        return self._execution.time.after(seconds)
+
+    def begin_scheduling(self) -> None:
+        """Make the procedure wait in the scheduler, which rings its alarm."""
+        self._rule_run.scheduler.note_clock_read()
+
+    def note_signal(self, process: Process) -> None:
+        """Let a process handle the signal that the caller has just given it."""
+        __tracebackhide__ = True
+        with self._rule_run.halting:
+            self._rule_run.scheduler.note_signal(process)
+
+    def pass_lock_point(self, caller: FrameType) -> None:
+        """Let the search switch the running task, which is about to take a second lock."""
+        __tracebackhide__ = True
+        if self._rule_run.clients is not None and self.controls(caller):
+            self._rule_run.pass_lock_point(caller)
+
+    def own_threads(self) -> list[Thread]:
+        """Return the threads of the caller's process."""
+        clients = self._rule_run.clients
+        return [threading.main_thread(), *(clients.other_threads() if clients else ())]
+
+    def release_locks_of(self, thread: object) -> None:
+        """Release those of a thread that has halted, which other processes may be sharing."""
+        self._locks.release_all(lambda lock, holder: holder is thread)
 
     def wait(
         self,
@@ -178,7 +277,8 @@ class Runtime(ExitStack):
         self._require_simulated_caller()
         self.note_work(WAIT_COST)
         seconds = inf if timeout is None else timeout
-        return self._rule_run.scheduler.block(is_ready, seconds, reads_model=reads_model)
+        with self._rule_run.halting:
+            return self._rule_run.scheduler.block(is_ready, seconds, reads_model=reads_model)
 
     def _require_simulated_caller(self) -> None:
         __tracebackhide__ = True
@@ -196,7 +296,13 @@ class Runtime(ExitStack):
         __tracebackhide__ = True
         caller = sys._getframe(1)
         scheduler = self._rule_run.scheduler
-        owners = list(possible_owners(scheduler.present.frames(caller)))
+        self._thread_count += 1
+        self.check_limit(Limit.THREADS, self._thread_count)
+        self.check_limit(Limit.LIVE_THREADS, len(scheduler.other_threads()) + 1)
+
+        def end_early() -> None:
+            on_end()
+            self._pools.forget_worker(thread)
 
         def run() -> None:
             __tracebackhide__ = True
@@ -209,12 +315,13 @@ class Runtime(ExitStack):
             finally:
                 on_end()
                 if scheduler.present.is_ending or self._rule_run.is_stopped:
-                    self.stale_variables += forget_thread(thread, owners)
+                    self._pools.forget_worker(thread)
 
         self._rule_run.note_wait(caller)
         self.note_work(THREAD_COST)
         self._rule_run.log.has_threads = True
-        scheduler.start_thread(thread, run, self.origin(caller))
+        with self._rule_run.halting:
+            scheduler.start_thread(thread, run, self.origin(caller), end_early)
 
     # Connections.
 
@@ -239,6 +346,8 @@ class Runtime(ExitStack):
         caller = sys._getframe(1)
         self._rule_run.note_wait(caller)
         scheduler = self._rule_run.scheduler
+        self.check_depth(caller, scheduler.present.runner)
+        self._work_for_caller()
         task = task or scheduler.add(TaskKind.CONNECTION, serve)
         task.act_for(scheduler.present, self.origin(caller))
         return task
@@ -263,8 +372,14 @@ class Runtime(ExitStack):
         unretrieved = self._asyncio_tasks.take_failure()
         return unretrieved if swallowed is None else swallowed
 
+    @property
+    def has_had_tasks(self) -> bool:
+        """Whether the procedure has started a thread, or a task of asyncio."""
+        return bool(self._thread_count or self._coroutines)
+
     def end_process(self) -> None:
         """Let go of the connections, pools and loops of a procedure whose tasks have ended."""
+        self._locks.release_all(lambda lock, holder: self.processes.is_modules_lock(lock))
         self._pools.forget_workers()
         for connection in self._connections:
             connection.end()

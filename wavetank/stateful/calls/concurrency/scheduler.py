@@ -13,10 +13,11 @@ import threading
 from asyncio import CancelledError
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, nullcontext
+from functools import partial
 from math import inf
 from traceback import walk_stack
 from types import FrameType
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple, NoReturn
 
 from wavetank.core.interception.thread_state import ThreadState
 from wavetank.core.modules.frames import package_of
@@ -33,6 +34,8 @@ from wavetank.stateful.calls.concurrency.interrupter import Interrupter
 from wavetank.stateful.calls.concurrency.leases import live_leases
 from wavetank.stateful.calls.concurrency.origins import Origin
 from wavetank.stateful.calls.concurrency.pauses import Pauses
+from wavetank.stateful.calls.concurrency.quiet_waits import may_end_quiet_wait
+from wavetank.stateful.calls.concurrency.runaways import Limit
 from wavetank.stateful.calls.concurrency.stalls import (
     MAX_QUIET_SECONDS,
     SpinDetector,
@@ -42,6 +45,11 @@ from wavetank.stateful.calls.concurrency.stalls import (
 )
 from wavetank.stateful.calls.concurrency.tasks import Task, TaskKind, Wait, counters_in
 from wavetank.stateful.calls.failure_kinds import is_test_failure
+from wavetank.stateful.calls.processes.exit_handlers import run_exit_handlers
+from wavetank.stateful.calls.processes.identity import set_host_variable
+from wavetank.stateful.calls.processes.processes import Process
+from wavetank.stateful.calls.processes.signal_handling import ends_process, handle_signals
+from wavetank.stateful.calls.processes.signals import name_of, ring_alarm
 from wavetank.stateful.calls.unwinding import Unwind
 from wavetank.stateful.user_code.call_sites import SourceLine
 
@@ -67,12 +75,14 @@ class ClientOptions(NamedTuple):
     - ``uses_results``: the procedure can tell which of two equal functions has returned what.
     - ``cut_off``: the longest time for which a client is cut off.
     - ``stop_after``: the time after which the clients are ended.
+    - ``restart_after``: the time after which a killed client starts again, or None if none is.
     """
 
     pause: float | None = 0
     uses_results: bool = True
     cut_off: float = 0
     stop_after: float | None = None
+    restart_after: float | None = None
 
 
 class BackgroundTask:
@@ -101,6 +111,7 @@ class Scheduler:
         self._execution = execution
         self._rule_run = rule_run
         self._runtime = runtime
+        self._processes = runtime.processes
         self._log = rule_run.log.clients or ClientLog()
         self.options = ClientOptions()
         self._stop_at = inf
@@ -108,8 +119,13 @@ class Scheduler:
         kind = TaskKind.PROCEDURE
         self.procedure = Task(kind, kind.value, 0, lambda: None, Origin(line, line, ""))
         self.procedure.stand_for_caller(runner)
+        self.procedure.process = self._processes.procedure
         self._queue: list[Task] = []
         self._dormant: list[Task] = []
+        self._clients: dict[int, Task] = {}
+        self._functions: dict[int, Callable[[], object]] = {}
+        self._killed: tuple[int, float | None] | None = None
+        self._waits_without_call = 0
         self._successor: Task | None = None
         self._looking: Task | None = None
         self._switched_from: Task | None = None
@@ -145,7 +161,14 @@ class Scheduler:
     @property
     def takes_waits(self) -> bool:
         """Whether the caller is a task that must let others run while it waits."""
-        return self.running is not None or (bool(self._queue) and not self.is_scheduling)
+        has_others = bool(self._queue) or self._processes.procedure.alarm[0] < inf
+        return self.running is not None or (has_others and not self.is_scheduling)
+
+    def other_threads(self) -> list[threading.Thread]:
+        """Return those of the present process, except its main thread."""
+        client = self.present.client
+        own = (e for e in self._queue if e.kind is TaskKind.THREAD and e.client == client)
+        return [each.thread.thread for each in own if each.thread is not None]
 
     def run(
         self, functions: Sequence[Callable[[], object]], options: ClientOptions
@@ -160,31 +183,53 @@ class Scheduler:
         self._stop_at = inf if options.stop_after is None else began + options.stop_after
         self.pauses = Pauses(self._execution, self._log, options.pause)
         self._stalls.note_progress(began)
-        clients = [self._add_client(each) for each in functions]
+        self._functions = {self._log.add_client(): each for each in functions}
+        self._clients = {number: self._start_client(number) for number in self._functions}
         self.runs_clients = True
         try:
             with self._scheduling():
-                while any(each in self._queue for each in clients) and (task := self._next()):
+                while self._has_clients() and (task := self._next()):
                     self._take_turn(task)
+                self._end_clients(are_killed=True)
+                self._processes.enter(0)
+                self._require_separate_clients()
+        except BaseException:
+            self._end_clients(are_killed=self._rule_run.is_killed)
+            raise
         finally:
-            self.pauses.end_all()
-            self._abandon(lambda task: task.client != 0 and not task.is_shared)
+            self._processes.join()
             self.runs_clients = False
             self.options = ClientOptions()
             self._stop_at = inf
         self._log.note_duration(time.now - began)
-        return [each.result for each in clients]
+        return [each.result for each in self._clients.values()]
+
+    def _has_clients(self) -> bool:
+        return any(each in self._queue for each in self._clients.values())
+
+    def _end_clients(self, *, are_killed: bool) -> None:
+        self.pauses.end_all()
+        self._abandon(lambda task: task.client != 0 and not task.is_shared, are_killed=are_killed)
+
+    def _require_separate_clients(self) -> None:
+        __tracebackhide__ = True
+        if (variable := self._processes.inseparable) is not None:
+            self._runtime.refuse_sharing(variable)
 
     def _show_log(self) -> None:
         """From now on, the run has several tasks that can race."""
         self._rule_run.log.clients = self._log
 
-    def _add_client(self, function: Callable[[], object]) -> Task:
-        number = self._log.add_client()
-        lines = self._rule_run.log.records[-1].stack
+    def _start_client(self, number: int, wait: Wait | None = None) -> Task:
+        process = self._processes.start(number)
+        lines = self._rule_run.clients_call.stack
         thread = ThreadState(self._runtime.thread_states)
         origin = Origin(lines, lines, "")
+        function = self._functions[number]
         task = Task(TaskKind.CLIENT, f"client {number}", number, function, origin, thread)
+        task.wait = wait
+        task.process = process
+        task.on_exit = partial(self.exit_process, process)
         self._queue.append(task)
         return task
 
@@ -216,6 +261,7 @@ class Scheduler:
                 raise
             self._rule_run.stop(error)
         finally:
+            self._processes.enter(0)
             procedure.note_resumed()
             self._queue.remove(procedure)
 
@@ -225,8 +271,13 @@ class Scheduler:
             self._resume(task)
         except _CONSEQUENCES:  # a task group wraps the exception that ends the rule
             self._rule_run.raise_if_stopped()
+            if (variable := self._processes.variable_of_other_client()) is not None:
+                self._runtime.refuse_sharing(variable)
             raise
         self._rule_run.raise_if_stopped()
+        self._require_separate_clients()
+        if self._killed is not None:
+            self._finish_kill(*self._killed)
         self._note_end_of_turn(task)
         checks = self._execution.checks
         if self._successor not in (None, task) and (task.sender or task.is_librarys_thread):
@@ -261,12 +312,16 @@ class Scheduler:
                 self._queue.remove(client)
                 self._stalls.note_progress(self._execution.time.now)
                 self._end_tasks_of(client.client)
+                self._processes.of_client(client.client).end()
 
     def _has_busy_threads(self, client: int) -> bool:
         return has_busy_threads(self._queue, client, self._execution.time.now)
 
-    def _end_tasks_of(self, client: int) -> None:
-        """A library's idle thread may be in a module's pool, which the next client uses too."""
+    def _end_tasks_of(self, client: int, *, is_killed: bool = False) -> None:
+        """A library's idle thread may be in a pool that the next client uses too.
+
+        As in CPython, a daemon thread runs no ``finally`` block when its process ends.
+        """
         __tracebackhide__ = True
         while tasks := [e for e in self._queue if e.client == client and not e.is_shared]:
             task = min(tasks, key=lambda each: each.kind is not TaskKind.CONNECTION)
@@ -274,32 +329,66 @@ class Scheduler:
             if wait and wait.is_local and not wait.evaluate() and task.is_librarys_thread:
                 self._queue.remove(task)
                 self._dormant.append(task)
+            elif is_killed or task.kind is TaskKind.THREAD:
+                self._end_silently(task, is_killed=True)
             else:
                 self._end(task)
 
-    def wait_for_threads(self) -> None:
-        """Let the procedure, which has returned, outlast its own non-daemon threads."""
+    def kill_client(self, restart_after: float | None) -> NoReturn:
+        """Kill the running client. It starts again after that many seconds, unless that is None."""
         __tracebackhide__ = True
-        while self._has_busy_threads(0):
-            self._suspend(Wait(inf, lambda: not self._has_busy_threads(0), is_local=True))
+        task = self.present
+        self._killed = task.client, restart_after
+        task.begin_kill()
+        task.unwind(sys._getframe())
+
+    def _finish_kill(self, client: int, restart_after: float | None) -> None:
+        """End the other tasks of a client, after the one that was running."""
+        __tracebackhide__ = True
+        self._killed = None
+        self._end_tasks_of(client, is_killed=True)
+        self._processes.of_client(client).end()
+        self._clients[client].result = None
+        now = self._execution.time.now
+        self._stalls.note_progress(now)
+        if restart_after is not None:
+            self._clients[client] = self._start_client(client, Wait(now + restart_after))
+
+    def exit_process(self, process: Process) -> None:
+        """Let a process that has returned outlast its non-daemon threads, and run ``atexit``."""
+        __tracebackhide__ = True
+        client = process.number
+        while (process.exit_handlers or not client) and self._has_busy_threads(client):
+            self._suspend(Wait(inf, lambda: not self._has_busy_threads(client), is_local=True))
+        run_exit_handlers(process)
 
     def _resume(self, task: Task) -> None:
         __tracebackhide__ = True
         outer = self.running
+        if task.kind is not TaskKind.CONNECTION:
+            self._processes.enter(task.client)
+        if task.process is not None and not task.has_begun:
+            set_host_variable(task.process)
         self.running = task
         try:
             with self._handing_over():
                 task.resume()
         finally:
             self.running = outer
-            if task.has_ended and task.is_background:
+            if task.is_halted:
+                self._runtime.release_locks_of(task)
+                self._rule_run.killed_code.halted.append(task.resume)
+            if task.is_halted or (task.has_ended and task.is_background):
                 self._queue.remove(task)
 
-    def _end(self, task: Task) -> None:
+    def _end(self, task: Task, *, is_killed: bool = False) -> None:
         __tracebackhide__ = True
         if task.has_ended or task.is_ending:
             return
-        task.begin_ending()
+        if is_killed:
+            task.begin_kill()
+        else:
+            task.begin_ending()
         if task is self.running:
             task.unwind(sys._getframe())
         self._resume(task)
@@ -307,22 +396,23 @@ class Scheduler:
     def close(self) -> None:
         """End all tasks, since the procedure has ended."""
         self._queue += self._dormant
+        end_all = partial(self._abandon, lambda task: True, are_killed=self._rule_run.is_killed)
         with self._guard:
-            self._guard.callback(self._abandon, lambda task: True)  # those left by an interrupt
-            self._abandon(lambda task: True)
+            self._guard.callback(end_all)  # those left by an interrupt
+            end_all()
 
-    def _abandon(self, is_chosen: Callable[[Task], bool]) -> None:
-        """End these tasks, as if their processes were killed. Ignore what they raise."""
+    def _abandon(self, is_chosen: Callable[[Task], bool], *, are_killed: bool) -> None:
+        """End these tasks. They can make no call, and what they raise is ignored."""
         self.is_abandoned = True
         try:
             while task := next(filter(is_chosen, self._queue), None):
-                self._end_silently(task)
+                self._end_silently(task, is_killed=are_killed)
         finally:
             self.is_abandoned = False
 
-    def _end_silently(self, task: Task) -> None:
+    def _end_silently(self, task: Task, *, is_killed: bool) -> None:
         try:
-            self._end(task)
+            self._end(task, is_killed=is_killed)
         except BaseException as error:
             if not isinstance(error, _CONSEQUENCES) and not is_test_failure(error):
                 raise
@@ -355,6 +445,8 @@ class Scheduler:
             for client in self.pauses.end_due():
                 self._defer_timeouts(client, 0)
                 self._spins.note_pause(client, time.now)
+            for process in self._with_alarm():
+                ring_alarm(process, time.now)
             is_handed_over = successor is not None and successor is not self._looking
             if self._conditions() and not is_handed_over:
                 time.step_until(self._have_all_woken, time.now)
@@ -374,15 +466,27 @@ class Scheduler:
         time = self._execution.time
         stop = self._next_stop()
         clients = clients_among(self._queue)
-        if self._is_open_ended() and self._stalls.is_blocked_forever(clients, time.now):
-            raise deadlock_error(self._queue, self._runtime.stale_variables)
+        is_stuck = self._is_open_ended() and self._stalls.is_blocked_forever(clients, time.now)
+        if is_stuck and not self._may_cluster_end_wait():
+            raise deadlock_error(self._queue, self._processes.stale_variables)
         if stop < inf:
             time.step_until(self._has_one_woken, stop)
             return
         limit = time.now + MAX_QUIET_SECONDS + self._longest_lease()
         has_woken = self._conditions() and time.step_until(self._has_one_woken, limit)
-        if not (has_woken or workers.answer(self._wake_from_outside)):
-            raise deadlock_error(self._queue, self._runtime.stale_variables)
+        has_time_left = not has_woken and self._conditions() and self._rule_run.has_time_left
+        goes_on = has_woken or has_time_left or self._may_cluster_end_wait()
+        if not (goes_on or workers.answer(self._wake_from_outside)):
+            raise deadlock_error(self._queue, self._processes.stale_variables)
+
+    def _may_cluster_end_wait(self) -> bool:
+        quiet_seconds = self._stalls.quiet_seconds(self._execution.time.now)
+        return bool(self._conditions()) and may_end_quiet_wait(self._execution, quiet_seconds)
+
+    def _with_alarm(self) -> list[Process]:
+        """Return the processes that have one, and whose main threads wait for their turn."""
+        processes = (each.process for each in self._queue if not each.has_ended)
+        return [each for each in processes if each is not None and each.alarm[0] < inf]
 
     def _longest_lease(self) -> int:
         return max((each.seconds for each in live_leases(self._execution)), default=0)
@@ -402,7 +506,9 @@ class Scheduler:
 
     def _unpaused(self) -> list[Task]:
         tasks = (each for each in self._queue if not each.has_ended)
-        return [each for each in tasks if not self.pauses.is_paused(each.client)]
+        if not self.pauses.active:
+            return list(tasks)
+        return [e for e in tasks if e.serves_all or not self.pauses.is_paused(e.client)]
 
     def _ready(self) -> list[Task]:
         now = self._execution.time.now
@@ -423,6 +529,7 @@ class Scheduler:
         next_second = self._execution.time.clock + 1
         stops = [each.wait.deadline for each in self._unpaused() if each.wait is not None]
         stops += (each.end for each in self.pauses.active)
+        stops += (each.alarm[0] for each in self._with_alarm())
         if any(each.polled_until > next_second for each in self._conditions()):
             stops.append(next_second)
         return min((*stops, self._stop_at))
@@ -455,12 +562,17 @@ class Scheduler:
         return BackgroundTask(lambda: self._end(task))
 
     def start_thread(
-        self, thread: threading.Thread, function: Callable[[], object], origin: Origin
+        self,
+        thread: threading.Thread,
+        function: Callable[[], object],
+        origin: Origin,
+        on_halt: Callable[[], object],
     ) -> None:
         """Add a thread to the running client, and run it. Its starter may spin until it has."""
         __tracebackhide__ = True
         task = self.add(TaskKind.THREAD, function, ThreadState(self._runtime.thread_states, thread))
         task.origin = origin
+        task.on_halt = on_halt
         if not self.present.is_ending:
             self._successor = task
             self._suspend()
@@ -474,6 +586,8 @@ class Scheduler:
         now = self._execution.time.now
         self._log.note_duration(deadline - now)
         self._spins.note_wait(task)
+        if is_users and condition is not None:
+            condition = partial(self._processes.call_in, task.client, condition)
         wait = Wait(deadline, condition, now + MAX_POLLED_SECONDS if is_users else -inf)
         if is_users:
             self._stalls.note_clock_read(now)
@@ -490,6 +604,8 @@ class Scheduler:
         __tracebackhide__ = True
         task = self.present
         time = self._execution.time
+        self._waits_without_call += 1
+        self._runtime.check_limit(Limit.WAITS, self._waits_without_call)
         if seconds <= 0 or is_ready():
             if spin := self._spins.seconds_for_poll(task, time.now):
                 self._rule_run.note_wait(sys._getframe())
@@ -506,12 +622,38 @@ class Scheduler:
         return wait.is_met
 
     def _suspend(self, wait: Wait | None = None) -> None:
+        """A signal interrupts the wait, which goes on after its handler."""
         __tracebackhide__ = True
-        if self.running is None:  # time passes in its present call, at whose places faults fall
-            self._run_others(wait)
-        else:
-            with self._handing_over():
-                self.running.suspend(wait)
+        task = self.present
+        while True:
+            if self.running is None:  # time passes in its present call, at whose places faults fall
+                self._run_others(wait)
+            else:
+                with self._handing_over():
+                    task.suspend(wait)
+            if task.process is None or not task.process.signals:
+                return
+            self._handle_signals(task.process)
+            if wait is None or wait.is_met or wait.deadline <= self._execution.time.now:
+                return
+            if wait.is_local and wait.evaluate():
+                return
+
+    def note_signal(self, process: Process) -> None:
+        """Handle a process's signals now if it has sent them itself, and needs no other thread."""
+        __tracebackhide__ = True
+        is_own = process is self._processes.present
+        if is_own and (self.present.process is process or ends_process(process)):
+            self._handle_signals(process)
+
+    def _handle_signals(self, process: Process) -> None:
+        __tracebackhide__ = True
+        with self._handing_over():
+            fatal = handle_signals(process)
+        if fatal is not None and process.number:
+            self.kill_client(None)
+        if fatal is not None:
+            self._rule_run.stop(AssertionError(f"it is ended by {name_of(fatal)}"))
 
     def note_clock_read(self) -> None:
         """Record that the running task has read the clock."""
@@ -532,10 +674,15 @@ class Scheduler:
         """Record that the running task begins a call."""
         __tracebackhide__ = True
         task = self.present.principal
+        self._waits_without_call = 0
         previous = self._calls.get(task)
         self._calls[task] = call
         if previous is not None:  # a read has its result only by now
             self._check_progress(previous, caller)
+
+    def note_procedures_call(self) -> None:
+        """Record that the procedure itself begins a call."""
+        self._waits_without_call = 0
 
     def look_for_rivals(self, when: When) -> bool:
         """Evaluate invariants and conditions, and return whether another task could run now.

@@ -51,8 +51,7 @@ MIN_QUIET_TURNS = 100
 """Tasks that block, and make no new call for this time and this many turns, never finish."""
 
 MAX_FAST_TURNS = 5_000
-MAX_TURNS = 100_000
-"""That number of turns after ``MIN_STALL_SECONDS``, and at any time."""
+"""That number of turns after ``MIN_STALL_SECONDS``."""
 
 
 def clients_among(tasks: Iterable[Task]) -> list[Task]:
@@ -60,8 +59,8 @@ def clients_among(tasks: Iterable[Task]) -> list[Task]:
     return sorted((each for each in tasks if not each.is_background), key=lambda e: e.client)
 
 
-def deadlock_error(tasks: Sequence[Task], stale_variables: Sequence[str]) -> Exception:
-    """Return the error for clients that block forever. The variables have held an ended thread."""
+def deadlock_error(tasks: Sequence[Task], stale_variables: Sequence[object]) -> Exception:
+    """Return the error for clients that block forever. The variables hold others' threads."""
     clients = clients_among(tasks)
     returned = [each.client for each in clients if each.has_ended]
     threads = [each for each in tasks if each.kind is TaskKind.THREAD and each.client in returned]
@@ -70,8 +69,8 @@ def deadlock_error(tasks: Sequence[Task], stale_variables: Sequence[str]) -> Exc
     if stale_variables:
         return NotSimulated(
             f"the test is undecided: {waits}; the likely cause is state in a module: "
-            f"{stale_variables[0]} holds a thread that has ended with its client; let each client "
-            "create its own"
+            f"{stale_variables[0]} holds a thread of another process; let each client create its "
+            "own"
         )
     if any(each.wait and each.wait.deadline < inf for each in tasks):
         waits += "; if it is meant to, pass stop_after= to concurrently, or else set within="
@@ -184,6 +183,10 @@ class StallDetector:
             self._results.add(result)
             self._note_news(now)
 
+    def quiet_seconds(self, now: float) -> float:
+        """Return the time since the last new call."""
+        return now - self._progress_at
+
     def note_turn(self, task: Task) -> None:
         """Count a turn."""
         self._turns[task] += 1
@@ -194,7 +197,7 @@ class StallDetector:
         One that is in a single long wait with a timeout goes on after that.
         """
         seconds = now - self._progress_at
-        limit = MAX_FAST_TURNS if seconds > MIN_STALL_SECONDS else MAX_TURNS
+        limit = MAX_FAST_TURNS if seconds > MIN_STALL_SECONDS else inf
         if self._turns.total() <= (MIN_QUIET_TURNS if seconds > MAX_QUIET_SECONDS else limit):
             return False
         waits = {each: each.wait for each in clients if not each.has_ended}

@@ -6,7 +6,7 @@ import asyncio
 import sys
 from collections.abc import Callable
 from contextlib import ExitStack, nullcontext
-from contextvars import copy_context
+from contextvars import Context, ContextVar, copy_context
 from enum import Enum
 from functools import partial
 from types import AsyncGeneratorType, FrameType, GeneratorType
@@ -14,10 +14,12 @@ from typing import Any
 
 from attrs import define
 
+from wavetank.core.context_variables import with_own_variables
 from wavetank.core.errors import BadInput
 from wavetank.core.interception.event_loop import defer_timers
 from wavetank.core.interception.thread_state import ThreadState
 from wavetank.stateful.calls.concurrency.origins import Origin, origin_of, users_frames
+from wavetank.stateful.calls.processes.processes import Process
 from wavetank.stateful.calls.unwinding import Unwind
 from wavetank.stateful.hypothesis_api.contexts import present_hypothesis_test
 from wavetank.stateful.hypothesis_api.overhead import call_in_large_stack_chunk
@@ -25,6 +27,9 @@ from wavetank.stateful.user_code.call_sites import SourceLine
 
 CALLS_USERS_FUNCTIONS = True
 """Gives a client such as ``partial(time.sleep, 5)`` the simulated clock."""
+
+CALLER: ContextVar[Task | None] = ContextVar("caller", default=None)
+"""The client whose code runs. asyncio copies it to the work that a library's thread does for it."""
 
 
 class TaskKind(Enum):
@@ -67,9 +72,13 @@ class Task:
     - ``origin``: the lines that have started it, or that have last given it work.
     - ``thread``: its identity as a thread. A connection has the procedure's.
     - ``sender``: for a connection, the task that has sent its last bytes.
+    - ``runner``: the frame that calls its function.
     - ``wait``: what it is waiting for, or None.
     - ``is_overtaken``: it goes on only when no task can that has not been interrupted.
     - ``is_ending``: it is being unwound, and so cannot wait any more.
+    - ``is_killed``: it halts instead, before the user's handlers, and then ``is_halted``.
+    - ``process``: the process whose main thread it is, if any. It handles that one's signals.
+    - ``on_exit``, ``on_halt``: called when its function has returned, and when it halts.
     - ``is_shared``: it is a thread that has worked for several clients.
     """
 
@@ -94,33 +103,58 @@ class Task:
         self.wait: Wait | None = None
         self.is_overtaken = False
         self.is_ending = False
+        self.is_killed = False
+        self.is_halted = False
+        self.process: Process | None = None
+        self.on_exit: Callable[[], object] = lambda: None
+        self.on_halt: Callable[[], object] = lambda: None
         self.is_shared = False
         self._function = function
-        self._runner = sys._getframe()
+        self.runner = sys._getframe()
         self._unwind: Unwind | None = None
         self._forced_exit = ExitStack()
         self._enter_test = present_hypothesis_test()
         self._current = greenlet.getcurrent
         self._greenlet = greenlet(partial(call_in_large_stack_chunk, self._run))
-        self._greenlet.gr_context = copy_context()
+        self._greenlet.gr_context = self._new_context()
+
+    def _new_context(self) -> Context:
+        """A thread starts with none of the user's variables, unless Python has given it some."""
+        if self.kind is TaskKind.THREAD and self.thread is not None:
+            return with_own_variables(getattr(self.thread.thread, "_context", None) or Context())
+        context = copy_context()
+        if self.kind is not TaskKind.CONNECTION:
+            context.run(CALLER.set, self)
+        return context
 
     def _run(self) -> None:
         __tracebackhide__ = True
-        self._runner = sys._getframe()
+        self.runner = sys._getframe()
         self._enter_test()
         try:
             with self._forced_exit:
                 if not self.is_ending:
-                    result: Any = self._function()
-                    is_async = asyncio.iscoroutine(result) and not isinstance(result, GeneratorType)
-                    self.result = asyncio.run(result) if is_async else result
-                    self._require_that_it_has_run()
+                    self.note_resumed()
+                    self._call_function()
         except Unwind as unwind:
             if unwind is not self._unwind:
                 raise
+
+    def _call_function(self) -> None:
+        __tracebackhide__ = True
+        try:
+            result: Any = self._function()
+            is_async = asyncio.iscoroutine(result) and not isinstance(result, GeneratorType)
+            self.result = asyncio.run(result) if is_async else result
+            self._require_that_it_has_run()
         except SystemExit as request:
             if request.code not in (None, 0):
                 raise
+        except KeyboardInterrupt:
+            if self.process is None or not self.process.handled:  # else that is its own
+                raise
+        if not self.is_ending:
+            self.on_exit()
 
     def _require_that_it_has_run(self) -> None:
         """A lambda hides that it calls a function with ``yield``."""
@@ -136,7 +170,7 @@ class Task:
     def stand_for_caller(self, runner: FrameType) -> None:
         """Make it the task of the procedure, which the frame ``runner`` has called."""
         self._greenlet = self._current()
-        self._runner = runner
+        self.runner = runner
 
     @property
     def is_background(self) -> bool:
@@ -153,6 +187,11 @@ class Task:
         """Whether it is a thread, and is outside the user's code."""
         frame = sys._getframe() if self.is_current else self._greenlet.gr_frame
         return self.kind is TaskKind.THREAD and not (frame and users_frames(self.frames(frame)))
+
+    @property
+    def serves_all(self) -> bool:
+        """Whether it is a shared thread in an event loop, which no client's pause holds up."""
+        return self.is_shared and self.thread is not None and self.thread.loop is not None
 
     def act_for(self, sender: Task, origin: Origin) -> None:
         """Make a connection's next calls those of another task."""
@@ -179,6 +218,11 @@ class Task:
         return bool(self._greenlet.dead)
 
     @property
+    def has_begun(self) -> bool:
+        """Whether its function has been called."""
+        return bool(self._greenlet) or self.has_ended
+
+    @property
     def is_current(self) -> bool:
         """Whether the caller is on its greenlet, and not on another thread."""
         return self._current() is self._greenlet
@@ -191,13 +235,15 @@ class Task:
 
     def is_due(self, now: float) -> bool:
         """Return whether it waits for nothing."""
-        return self.wait is None or self.wait.is_met or self.wait.deadline <= now
+        if self.wait is None or self.wait.is_met or self.wait.deadline <= now:
+            return True
+        return self.process is not None and bool(self.process.signals) and self.has_begun
 
     def frames(self, caller: FrameType) -> list[FrameType]:
         """Return its frames, from that of its function down to ``caller``."""
         frames = []
         frame: FrameType | None = caller
-        while frame is not None and frame is not self._runner:  # `walk_stack` computes each line
+        while frame is not None and frame is not self.runner:  # `walk_stack` computes each line
             frames.append(frame)
             frame = frame.f_back
         return frames[::-1]
@@ -246,6 +292,11 @@ class Task:
         """Make it unwind as soon as it runs."""
         self.is_ending = True
 
+    def begin_kill(self) -> None:
+        """Make it halt as soon as it runs. A connection has none of the user's code, and ends."""
+        self.is_ending = True
+        self.is_killed = self.kind is not TaskKind.CONNECTION
+
     # On its own greenlet.
 
     def suspend(self, wait: Wait | None) -> None:
@@ -260,10 +311,20 @@ class Task:
         if self.is_ending:
             self.unwind(sys._getframe(1))
 
+    def halt(self) -> None:
+        """Return to the scheduler for good. Only the end of the procedure resumes it."""
+        __tracebackhide__ = True
+        scheduler = self._greenlet.parent
+        assert scheduler is not None
+        self.is_ending = True
+        self.is_halted = True
+        self.on_halt()
+        scheduler.switch()
+
     def unwind(self, caller: FrameType) -> None:
         """Raise what ends it, whatever its handlers catch."""
         __tracebackhide__ = True
-        self._unwind = self._unwind or Unwind(None, self._runner)
+        self._unwind = self._unwind or Unwind(None, self.runner)
         self._unwind.raise_again(caller, self._forced_exit)
 
 

@@ -114,7 +114,11 @@ class AsyncioTasks:
         """Return whether the user's code has got the exception of a task, or still could have."""
         if not self._tasks[task].is_users or task in self._discarded:
             return False
-        return not task._log_traceback or (self._may_be_awaited(task) and _is_killed())
+        return not task._log_traceback or (self._may_be_awaited(task) and self._has_killed)
+
+    @property
+    def _has_killed(self) -> bool:
+        return self._rule_run.injector.has_killed
 
     def _may_be_awaited(self, task: asyncio.Task[Any]) -> bool:
         """Return whether the code that has the task was ended from outside."""
@@ -144,7 +148,7 @@ class AsyncioTasks:
         if ending is not None and not is_test_failure(ending):
             return False
         is_uncertain = ending is None and self._may_be_awaited(task)
-        if is_uncertain and _is_killed():  # the run without the kill decides
+        if is_uncertain and self._has_killed:  # the run without the kill decides
             return False
         if not fails_test(error, "task", self._rule_run):
             return False
@@ -156,11 +160,6 @@ class AsyncioTasks:
 
 def _only_returns_task(frame: FrameType) -> bool:
     return module_of(frame) == "asyncio.tasks" and frame.f_code.co_name in _RETURN_THEIR_TASK
-
-
-def _is_killed() -> bool:
-    ending = sys.exception()
-    return isinstance(ending, Unwind) and ending.error is None
 
 
 def _error_of_process() -> BaseException | None:

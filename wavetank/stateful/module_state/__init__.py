@@ -1,0 +1,13 @@
+"""Gives each run, and each client, the modules of a process of its own.
+
+All of them share one Python. So the mutable objects that modules hold stay where they are, and
+their *contents* are saved and written back. No object is copied, and so none changes its identity.
+
+- ``fresh_runs.py``: when the state is restored for a run, and after a test.
+- ``sharing.py``: the objects that clients share nevertheless.
+- ``savepoints.py``: saves and restores contents.
+- ``kept.py``: what is never restored, such as the records of a mock server.
+- ``packages.py``: the modules of the user's and of each library, and which of them have changed.
+- ``discovery.py``, ``references.py``: find the objects.
+- ``holders.py``, ``native_holders.py``: read and write each kind of object.
+"""

@@ -1,0 +1,303 @@
+"""Reads and writes the contents of mutable objects, without running the user's code."""
+
+from __future__ import annotations
+
+import gc
+import os
+from collections import OrderedDict, deque
+from collections.abc import Iterable, Iterator
+from contextlib import suppress
+from functools import cache
+from operator import is_
+from types import MemberDescriptorType, ModuleType
+from typing import Any, ClassVar, TypeAlias
+
+Contents: TypeAlias = dict[Any, Any] | tuple[Any, ...]
+
+ABSENT = object()
+"""The value of a key that some contents lack."""
+
+_RESERVED_NAMES = ("__", "_abc_", "_wavetank", "wavetank_", "_hypothesis", "_pytest", "@py")
+"""Python and the test's tools keep their own records in modules and classes under such names."""
+
+
+class Holder:
+    """A mutable ``target``, and the ``contents`` that it had when it was last read.
+
+    - ``is_busy``: it has changed before, or the garbage collector cannot list its contents.
+    - ``is_writable``: its contents can be restored.
+    - ``is_separable``: each client can have its own.
+    """
+
+    __slots__ = ("__weakref__", "contents", "is_busy", "target")
+
+    is_writable: ClassVar[bool] = True
+    is_separable: ClassVar[bool] = True
+    has_plain_values: ClassVar[bool] = False
+
+    def __init__(self, target: Any) -> None:
+        self.target = target
+        self.contents = self.read()
+        self.is_busy = self.has_plain_values
+
+    def read(self) -> Contents:
+        """Return its present contents."""
+        return ()
+
+    def write(self, contents: Any) -> None:
+        """Replace its contents."""
+
+    def containers(self) -> tuple[object, ...]:
+        """Return the objects whose referents change with its contents."""
+        return (self.target,)
+
+    def members(self) -> Iterable[object]:
+        """Return the objects that it holds."""
+        return self.contents.values() if isinstance(self.contents, dict) else self.contents
+
+    def update(self) -> Contents | None:
+        """Read it again. Return its previous contents if they differ."""
+        previous = self.contents
+        present = self.read()
+        if present == previous if self.has_plain_values else _are_same(previous, present):
+            return None
+        self.contents = present
+        self.is_busy = True
+        return previous
+
+    def with_change(self, saved: Any, previous: Any) -> Contents:
+        """Return other contents with the change from the ``previous`` to its present ones."""
+        if self.has_plain_values:
+            return self.contents
+        if isinstance(self.contents, dict):
+            merged = saved | changed_items(previous, self.contents)
+            return {key: value for key, value in merged.items() if value is not ABSENT}
+        before = set(map(id, previous))
+        removed = before - set(map(id, self.contents))
+        kept = (each for each in saved if id(each) not in removed)
+        return (*kept, *(each for each in self.contents if id(each) not in before))
+
+
+def _are_same(first: Any, second: Any) -> bool:
+    if len(first) != len(second) or not all(map(is_, first, second)):
+        return False
+    return not isinstance(first, dict) or all(map(is_, first.values(), second.values()))
+
+
+def changed_items(before: dict[Any, Any], after: dict[Any, Any]) -> dict[Any, Any]:
+    """Return the new value of each key that differs. That of a deleted one is ``ABSENT``."""
+    changed = {key: value for key, value in after.items() if before.get(key, ABSENT) is not value}
+    return changed | dict.fromkeys(before.keys() - after.keys(), ABSENT)
+
+
+class DictHolder(Holder):
+    """A ``dict``."""
+
+    __slots__ = ()
+
+    def read(self) -> Contents:
+        """Return its items."""
+        return dict(dict.items(self.target))
+
+    def write(self, contents: Any) -> None:
+        """Replace its items."""
+        dict.clear(self.target)
+        dict.update(self.target, contents)
+
+
+class OrderedDictHolder(Holder):
+    """An ``OrderedDict``, which keeps its order apart from the ``dict`` that it extends."""
+
+    __slots__ = ()
+
+    def read(self) -> Contents:
+        """Return its items."""
+        keys = OrderedDict.__iter__(self.target)
+        return {key: dict.__getitem__(self.target, key) for key in keys}
+
+    def write(self, contents: Any) -> None:
+        """Replace its items."""
+        OrderedDict.clear(self.target)
+        for key, value in contents.items():
+            OrderedDict.__setitem__(self.target, key, value)
+
+
+class CollectionHolder(Holder):
+    """A ``list``, a ``set`` or a ``deque``."""
+
+    __slots__ = ("_base",)
+
+    def __init__(self, target: Any) -> None:
+        self._base: Any = next(e for e in (list, set, deque) if issubclass(type(target), e))
+        super().__init__(target)
+
+    def read(self) -> Contents:
+        """Return its items."""
+        return tuple(self._base.__iter__(self.target))
+
+    def write(self, contents: Any) -> None:
+        """Replace its items."""
+        self._base.clear(self.target)
+        (set.update if self._base is set else self._base.extend)(self.target, contents)
+
+
+class AttributeHolder(Holder):
+    """The attributes of an instance, in its ``__dict__`` and in its slots."""
+
+    __slots__ = ()
+
+    def _dict(self) -> dict[str, Any]:
+        try:
+            attributes: dict[str, Any] = object.__getattribute__(self.target, "__dict__")
+        except AttributeError:
+            return {}
+        return attributes
+
+    def read(self) -> Contents:
+        """Return its attributes by name, and its slots by their descriptors."""
+        contents: dict[Any, Any] = dict(self._dict())
+        for slot in _slots_of(type(self.target)):
+            with suppress(AttributeError):
+                contents[slot] = slot.__get__(self.target)
+        return contents
+
+    def write(self, contents: Any) -> None:
+        """Change those that differ, since a real thread may be reading the others."""
+        present = self.read()
+        assert isinstance(present, dict)
+        for name, value in changed_items(present, contents).items():
+            self._assign(name, value)
+
+    def _assign(self, name: Any, value: object) -> None:
+        if type(name) is MemberDescriptorType and value is ABSENT:
+            name.__delete__(self.target)
+        elif type(name) is MemberDescriptorType:
+            name.__set__(self.target, value)
+        elif value is ABSENT:
+            del self._dict()[name]
+        else:
+            self._dict()[name] = value
+
+    def containers(self) -> tuple[object, ...]:
+        """From Python 3.13, an instance holds the values of its ``__dict__`` itself."""
+        return self.target, self._dict()
+
+
+@cache
+def _slots_of(cls: type) -> list[Any]:
+    namespaces = (vars(each) for each in cls.__mro__ if "__slots__" in vars(each))
+    return [e for each in namespaces for e in each.values() if type(e) is MemberDescriptorType]
+
+
+class VariableHolder(AttributeHolder):
+    """The variables of a module or a function."""
+
+    __slots__ = ()
+
+    def read(self) -> Contents:
+        """Return them by name."""
+        return dict(self._dict())
+
+    def variables(self) -> Iterator[tuple[str, object]]:
+        """Yield those that belong to the program."""
+        assert isinstance(self.contents, dict)
+        return (each for each in self.contents.items() if not _is_reserved(each[0]))
+
+    def members(self) -> Iterable[object]:
+        """Return their values."""
+        return (value for _, value in self.variables())
+
+    def _assign(self, name: Any, value: object) -> None:
+        """A module that has been imported stays so, and Python binds its name only once."""
+        is_import = value is ABSENT and type(self._dict()[name]) is ModuleType
+        if not (is_import or _is_reserved(name)):
+            super()._assign(name, value)
+
+
+class ClassHolder(VariableHolder):
+    """The attributes of a class."""
+
+    __slots__ = ()
+
+    def _dict(self) -> dict[str, Any]:
+        proxy = vars(type)["__dict__"].__get__(self.target)
+        attributes: dict[str, Any] = gc.get_referents(proxy)[0]
+        return attributes
+
+    def _assign(self, name: Any, value: object) -> None:
+        if _is_reserved(name):
+            return
+        if value is ABSENT:
+            type.__delattr__(self.target, name)
+        else:
+            type.__setattr__(self.target, name, value)
+
+    def containers(self) -> tuple[object, ...]:
+        """Return its namespace."""
+        return (self._dict(),)
+
+
+def _is_reserved(name: object) -> bool:
+    """A private name such as ``__count`` is the program's."""
+    if not isinstance(name, str) or not name.startswith(_RESERVED_NAMES):
+        return False
+    return name.endswith("__") or not name.startswith("__")
+
+
+class CellHolder(Holder):
+    """A variable of a closure, as in a decorator."""
+
+    __slots__ = ()
+
+    def read(self) -> Contents:
+        """Return its value, if it has one."""
+        return tuple(gc.get_referents(self.target))
+
+    def write(self, contents: Any) -> None:
+        """Assign it."""
+        if contents:
+            self.target.cell_contents = contents[0]
+        else:
+            del self.target.cell_contents
+
+
+class EnvironmentHolder(Holder):
+    """``os.environ``."""
+
+    __slots__ = ()
+
+    def read(self) -> Contents:
+        """Return the encoded variables."""
+        return dict(self.target._data)
+
+    def write(self, contents: Any) -> None:
+        """Set them for child processes too."""
+        environment = self.target
+        for key, value in changed_items(environment._data, contents).items():
+            if value is ABSENT:
+                del environment[environment.decodekey(key)]
+            else:
+                environment[environment.decodekey(key)] = environment.decodevalue(value)
+
+    def containers(self) -> tuple[object, ...]:
+        """Return the ``dict`` behind it."""
+        return (self.target._data,)
+
+
+class FolderHolder(Holder):
+    """The working directory."""
+
+    __slots__ = ()
+    has_plain_values = True
+
+    def read(self) -> Contents:
+        """Return its path, unless it has been deleted."""
+        try:
+            return (os.getcwd(),)  # noqa: PTH109
+        except OSError:
+            return ()
+
+    def write(self, contents: Any) -> None:
+        """Change to it, if it still exists."""
+        with suppress(OSError, IndexError):
+            os.chdir(contents[0])

@@ -1,0 +1,177 @@
+"""The program's modules, in packages, and which of their objects have changed.
+
+A package is searched once, and again only if it has changed between two tests.
+"""
+
+from __future__ import annotations
+
+import ctypes
+import gc
+import os
+import sys
+from collections.abc import Iterator
+from pathlib import PurePath
+from types import ModuleType
+
+from wavetank.stateful.module_state.discovery import Discovery, Found, Variable, holder_of
+from wavetank.stateful.module_state.holders import (
+    CollectionHolder,
+    Contents,
+    EnvironmentHolder,
+    FolderHolder,
+    Holder,
+)
+from wavetank.stateful.module_state.references import TOOLS
+from wavetank.stateful.user_code.call_sites import is_users_file
+
+Change = tuple[Holder, Contents]
+"""A holder, and its previous contents."""
+
+
+class Package:
+    """A library, a package of the user's, or one of the user's files of tests.
+
+    - ``found``: the holders that its ``modules`` lead to.
+    - ``has_made_calls``: its code has called the cluster, in any test.
+    - ``size``: the number of references that a thorough look compares.
+    """
+
+    def __init__(self, name: str, *, is_users: bool) -> None:
+        self.name = name
+        self.is_users = is_users
+        self.modules: dict[str, ModuleType] = {}
+        self.found: Found = {}
+        self.has_made_calls = False
+        self.size = 0
+        self._busy: list[Holder] = []
+        self._containers: list[object] | None = None
+        self._referents: tuple[object, ...] = ()
+        self._addresses = b""
+
+    def note_new_holders(self) -> None:
+        """Compare each holder at the next look."""
+        self._containers = None
+
+    def changes(self, *, is_thorough: bool) -> list[Change]:
+        """Return what has changed since the last call, or only among the busy holders."""
+        is_stale = self._containers is None or (is_thorough and self._has_other_referents())
+        holders = self.found if is_stale else self._busy
+        changes = [(each, old) for each in holders if (old := each.update()) is not None]
+        if is_stale:
+            self._busy = [each for each in self.found if each.is_busy]
+            quiet = (each for each in self.found if not each.is_busy)
+            self._containers = [container for each in quiet for container in each.containers()]
+            self._has_other_referents()
+        return changes
+
+    def _has_other_referents(self) -> bool:
+        """This takes a small part of the time that comparing each holder would."""
+        referents = tuple(gc.get_referents(*self._containers or ()))
+        size = len(referents) * ctypes.sizeof(ctypes.c_void_p)
+        addresses = ctypes.string_at(id(referents) + tuple.__basicsize__, size)
+        if addresses == self._addresses:
+            return False
+        self._addresses = addresses
+        self._referents = referents  # no other object can get one of these addresses
+        self.size = len(referents)
+        return True
+
+
+class Packages:
+    """All packages by name. ``process`` has the environment and the working directory."""
+
+    def __init__(self) -> None:
+        self.by_name: dict[str, Package] = {}
+        self.process = Package("", is_users=True)
+        self._modules: dict[str, object] = {}
+        self._package_of_file: dict[str, Package] = {}
+        self._of_tools: dict[int, object] = {}
+        self._of_others: dict[int, object] = {}
+
+    def __iter__(self) -> Iterator[Package]:
+        return iter((self.process, *self.by_name.values()))
+
+    def of_file(self, file: str) -> Package | None:
+        """Return the package that has a source file."""
+        return self._package_of_file.get(file)
+
+    def foreign_to(self, *, is_users: bool) -> dict[int, object]:
+        """Return by identity the variables of other modules, which a module may have imported."""
+        return self._of_others if is_users else self._of_tools
+
+    def refresh(self) -> None:
+        """Forget the objects of earlier tests, and add the new modules."""
+        gone = [name for name, each in self._modules.items() if sys.modules.get(name) is not each]
+        changed = {each for each in self.by_name.values() if each.changes(is_thorough=True)}
+        for name in gone:
+            del self._modules[name]
+            changed.update(each for each in self.by_name.values() if each.modules.pop(name, None))
+        for package in changed:
+            package.found = {}
+            self._search(package, list(package.modules))
+        self.add_new_modules()
+        owners = {EnvironmentHolder: os.environ, FolderHolder: os, CollectionHolder: sys.argv}
+        self.process.found = {
+            holder_of(kind, target): Variable("os", "environ", is_users=True)
+            for kind, target in owners.items()
+            if kind is not EnvironmentHolder or hasattr(target, "_data")  # else it is a mock
+        }
+        self.process.note_new_holders()
+        self.process.changes(is_thorough=True)
+
+    def add_new_modules(self) -> None:
+        """Search the modules whose import has ended since the last call."""
+        new: dict[Package, list[str]] = {}
+        for name in sorted(sys.modules.keys() - self._modules.keys()):
+            module = sys.modules.get(name)
+            if not _is_being_imported(module):
+                self._modules[name] = module
+                if issubclass(type(module), ModuleType) and (package := self._add(name, module)):
+                    new.setdefault(package, []).append(name)
+        for package, names in new.items():
+            self._search(package, names)
+
+    def _add(self, name: str, module: ModuleType) -> Package | None:
+        variables = object.__getattribute__(module, "__dict__")
+        file = variables.get("__file__")
+        own_name = str(variables.get("__name__"))
+        top = own_name.partition(".")[0]
+        is_users = isinstance(file, str) and is_users_file(file) and top not in TOOLS
+        is_tool = not is_users and (top in TOOLS or top in sys.stdlib_module_names)
+        if not is_users:
+            values = {id(each): each for each in variables.values()}
+            self._of_others |= values
+            if is_tool:
+                self._of_tools |= values
+        if is_tool or not isinstance(file, str):
+            return None
+        key = own_name if is_users and is_test_file(file) else top
+        package = self.by_name.setdefault(key, Package(key, is_users=is_users))
+        package.modules[name] = module
+        self._package_of_file[file] = package
+        return package
+
+    def _search(self, package: Package, modules: list[str]) -> None:
+        def owns(module: str) -> bool:
+            return module in package.modules or module.partition(".")[0] == package.name
+
+        discovery = Discovery(package.found, self.foreign_to(is_users=package.is_users), owns)
+        for name in modules:
+            discovery.search_module(package.modules[name], name, is_users=package.is_users)
+        package.note_new_holders()
+
+
+def _is_being_imported(module: object) -> bool:
+    if not issubclass(type(module), ModuleType):
+        return False
+    spec = object.__getattribute__(module, "__dict__").get("__spec__")
+    return bool(getattr(spec, "_initializing", False))
+
+
+def is_test_file(file: str) -> bool:
+    """Return whether pytest would collect a file by default."""
+    stem = PurePath(file).stem
+    return stem.startswith("test_") or stem.endswith("_test")
+
+
+PACKAGES = Packages()

@@ -1,0 +1,102 @@
+"""Follows the references between objects, up to modules, classes and the test's tools."""
+
+from __future__ import annotations
+
+import asyncio
+import gc
+import logging
+import socket
+import sys
+from _thread import LockType
+from collections.abc import Callable, Iterable, Iterator
+from functools import cache
+from threading import Thread
+from types import CodeType, FrameType, FunctionType, ModuleType, TracebackType
+from typing import Any
+
+from wavetank.core.interception.connections import BufferedConnection
+
+MAX_FOLLOWED = 20_000
+"""Most objects that one search looks at."""
+
+TOOLS = frozenset(("wavetank", "hypothesis", "pytest", "_pytest", "pluggy", "xdist", "execnet"))
+"""The packages that run the test. Their objects are no part of the program."""
+
+_LEAD_EVERYWHERE = (
+    *(ModuleType, type, FunctionType, CodeType, FrameType, TracebackType),
+    *(logging.Logger, logging.Handler),
+)
+
+
+def package_of_class(cls: type) -> str:
+    """Return the top-level package that defines a class."""
+    return module_of_class(cls).partition(".")[0]
+
+
+def module_of_class(cls: type) -> str:
+    """Return the module that defines a class, whatever its metaclass says."""
+    try:
+        module = vars(type)["__module__"].__get__(cls)
+    except AttributeError:
+        return ""
+    return module if type(module) is str else ""
+
+
+@cache
+def _is_followed(cls: type) -> bool:
+    is_tool = any(package_of_class(each) in TOOLS for each in cls.__mro__)
+    return not is_tool and not issubclass(cls, _LEAD_EVERYWHERE)
+
+
+def reachable(
+    roots: Iterable[object],
+    beyond: Callable[[Any], Iterable[object]] = lambda value: (),
+    is_excluded: Callable[[object], bool] = lambda value: False,
+) -> Iterator[Any]:
+    """Yield the roots and what they refer to, except excluded objects that are no roots.
+
+    ``beyond`` returns what follows an object such as a function, at which the search would end.
+    """
+    pending = list(roots)
+    seen: dict[int, object] = {}
+    while pending and len(seen) < MAX_FOLLOWED:
+        value = pending.pop()
+        if id(value) in seen:
+            continue
+        seen[id(value)] = value
+        yield value
+        is_globals = type(value) is dict and "__builtins__" in value
+        is_followed = _is_followed(type(value)) and not is_globals
+        referents = gc.get_referents(value) if is_followed else beyond(value)
+        pending += (e for e in referents if type(e) not in (str, int) and not is_excluded(e))
+
+
+def is_in_use(value: object) -> bool:
+    """Return whether an object holds a thread, a connection or a lock that somebody waits for."""
+    return any(map(_is_resource, reachable([value])))
+
+
+def _is_resource(value: Any) -> bool:
+    cls = type(value)
+    if issubclass(cls, Thread):
+        return bool(value.is_alive())
+    if issubclass(cls, socket.socket):
+        return bool(value.fileno() >= 0)
+    if issubclass(cls, asyncio.BaseEventLoop):
+        return bool(value.is_running())
+    return value.locked() if cls is LockType else issubclass(cls, BufferedConnection)
+
+
+def holds_simulated_task(value: object) -> bool:
+    """Return whether an object holds a started thread that is no real one, or a pending task."""
+    real_threads = sys._current_frames()
+
+    def is_running_really(each: Any) -> bool:
+        return issubclass(type(each), Thread) and each.ident in real_threads
+
+    for each in reachable([value], is_excluded=is_running_really):
+        if issubclass(type(each), Thread) and each.ident and not is_running_really(each):
+            return True
+        if issubclass(type(each), asyncio.Task) and (each.cancelled() or not each.done()):
+            return True
+    return False

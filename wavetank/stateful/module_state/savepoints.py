@@ -1,0 +1,294 @@
+"""Saves the state of the program's modules, and restores it.
+
+A savepoint begins empty, and gets the earlier contents of each object that changes. So saving costs
+nothing, and restoring only as much as has changed.
+
+The user's modules are restored. A library, or another file of tests, is *dormant* until it has made
+a call: its changes are recorded, but stay.
+"""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Collection, Container, Iterable, Iterator
+from contextlib import contextmanager
+from enum import Enum, auto
+from importlib import _bootstrap
+from types import FrameType, ModuleType
+from typing import Any
+
+from wavetank.core.interception.patches import Patches
+from wavetank.core.interception.thread_state import real_thread_id
+from wavetank.stateful.module_state.discovery import Discovery, Found, Variable, known_holder
+from wavetank.stateful.module_state.holders import Contents, Holder, changed_items
+from wavetank.stateful.module_state.kept import Kept
+from wavetank.stateful.module_state.packages import PACKAGES, Change, Package, is_test_file
+from wavetank.stateful.module_state.references import holds_simulated_task
+from wavetank.stateful.runtime.callers import is_program_module
+from wavetank.stateful.user_code.call_sites import is_users_file
+
+FIRST_LOOKS = 30
+"""The first looks at a test's modules are thorough. They show which objects are busy."""
+
+MAX_SMALL_PACKAGE = 10_000
+"""The size up to which every look at a package of the user's is thorough."""
+
+
+class Look(Enum):
+    """How much is compared."""
+
+    QUICK = auto()
+    """The busy objects, and small packages."""
+    THOROUGH = auto()
+    """All packages that are restored."""
+    DORMANT_TOO = auto()
+
+
+class Savepoint:
+    """The ``contents`` that objects had at one moment, except for the ``shared`` ones."""
+
+    def __init__(self, shared: Container[Holder] = ()) -> None:
+        self.contents: dict[Holder, Contents] = {}
+        self.shared = shared
+
+
+class ModuleState:
+    """The modules during one test. ``found`` has the holders that are restored.
+
+    ``added`` has those for objects that the present run has put into modules.
+    """
+
+    def __init__(self) -> None:
+        PACKAGES.refresh()
+        self.found: Found = {}
+        self.added = Package("", is_users=True)
+        self.kept = Kept()
+        self._active: list[Package] = []
+        self._savepoints: list[Savepoint] = []
+        self._known_files: set[str] = set()
+        self._first_looks = FIRST_LOOKS
+        self._imports: list[str] = []
+        self._thread = real_thread_id()
+        self._activate_packages()
+
+    # What is restored.
+
+    def _activate_packages(self) -> None:
+        for package in PACKAGES:
+            files = (str(vars(each).get("__file__")) for each in package.modules.values())
+            is_own = package.is_users and not any(map(is_test_file, files))
+            if is_own or package.has_made_calls or package in self._active:
+                self._activate(package)
+
+    def _activate(self, package: Package) -> None:
+        if package not in self._active:
+            self._active.append(package)
+            self._first_looks = FIRST_LOOKS
+        self.found = (
+            package.found | self.found if not package.is_users else self.found | package.found
+        )
+
+    def note_files(self, files: Iterable[str]) -> None:
+        """Restore from now on the packages with these files, which define or make calls."""
+        for file in set(files) - self._known_files:
+            package = PACKAGES.of_file(file)
+            if package is None:
+                continue
+            self._known_files.add(file)
+            if package not in self._active:
+                package.has_made_calls = not package.is_users
+                self._activate(package)
+
+    def variable_of(self, holder: Holder) -> Variable | None:
+        """Return the variable that leads to a holder, unless that is in a dormant package."""
+        return self.found.get(holder) or self.added.found.get(holder)
+
+    def has(self, kind: type[Holder], target: object) -> bool:
+        """Return whether an object is older than the run, and is restored."""
+        holder = known_holder(kind, target)
+        return holder is not None and holder in self.found and not self.is_kept(holder)
+
+    def is_restored(self, file: str) -> bool:
+        """Return whether that is so for the module with this source file."""
+        return PACKAGES.of_file(file) in self._active or is_users_file(file)
+
+    def is_kept(self, holder: Holder) -> bool:
+        """Return whether an object outlasts the runs."""
+        return id(holder.target) in self.kept.objects
+
+    def discovery(self, found: Found, **options: Any) -> Discovery:
+        """Return a search for the objects that a run has put into modules."""
+        return Discovery(found, PACKAGES.foreign_to(is_users=True), lambda _: False, **options)
+
+    def watch_added(self, found: Found) -> None:
+        """Compare these holders too, in place of those that were added before."""
+        for holder in self.added.found.keys() - found.keys():
+            for each in self._savepoints:
+                each.contents.pop(holder, None)
+        self.added.found = found
+        self.added.note_new_holders()
+
+    # Savepoints.
+
+    @property
+    def is_new(self) -> bool:
+        """Whether some package may have made its first call only now."""
+        return self._first_looks > 0
+
+    def look(self, look: Look = Look.QUICK) -> list[Change]:
+        """Record the changes since the last look, and return them."""
+        changes = self._changes(look)
+        for holder, previous in changes:
+            self._record(holder, previous)
+        return changes
+
+    def _changes(self, look: Look) -> list[Change]:
+        is_thorough = look is not Look.QUICK or self.is_new
+        self._first_looks -= 1
+        changes = []
+        for package in (*(PACKAGES if look is Look.DORMANT_TOO else self._active), self.added):
+            is_small = package.is_users and package.size <= MAX_SMALL_PACKAGE
+            changes += package.changes(is_thorough=is_thorough or is_small)
+        return changes
+
+    def _record(self, holder: Holder, previous: Contents) -> None:
+        for each in self._savepoints:
+            if holder not in each.shared:
+                each.contents.setdefault(holder, previous)
+
+    def save(self, shared: Container[Holder] = (), like: Savepoint | None = None) -> Savepoint:
+        """Return a savepoint for the state at the last look, or ``like`` another one."""
+        savepoint = Savepoint(shared)
+        savepoint.contents.update(like.contents if like else {})
+        self._savepoints.append(savepoint)
+        return savepoint
+
+    def release(self, savepoint: Savepoint) -> None:
+        """Record no more for a savepoint."""
+        if savepoint in self._savepoints:
+            self._savepoints.remove(savepoint)
+
+    def restore(self, savepoint: Savepoint) -> None:
+        """Undo the changes between a savepoint and the last look."""
+        for holder, contents in list(savepoint.contents.items()):
+            if self.variable_of(holder) is not None:
+                self.write(holder, contents)
+                del savepoint.contents[holder]
+
+    def write(self, holder: Holder, contents: Any) -> None:
+        """Replace the contents of a holder, except for what is kept."""
+        if not holder.is_writable or self.is_kept(holder):
+            return
+        if type(holder.target) is ModuleType:
+            variables = vars(holder.target)
+            kept = self.kept.names.get(id(variables), ())
+            contents = contents | {name: variables[name] for name in kept if name in variables}
+        previous = holder.contents
+        holder.write(contents)
+        holder.update()
+        self._record(holder, previous)
+
+    def adopt_changes(self) -> None:
+        """Make the changes since the last look a part of every savepoint: they are no run's.
+
+        That excludes a variable for a thread of the run, which a library starts again on demand.
+        """
+        changes = self._changes(Look.DORMANT_TOO)
+        for holder, previous in changes:
+            if tasks := variables_with_tasks(holder, previous):
+                self._record(holder, previous)
+            for each in self._savepoints:
+                if holder in each.contents:
+                    each.contents[holder] = holder.with_change(each.contents[holder], previous)
+                    _set_back(each.contents[holder], tasks, previous)
+        PACKAGES.add_new_modules()
+        self._search_members([holder for holder, _ in changes])
+        self._activate_packages()
+        self.kept = Kept()
+
+    def _search_members(self, changed: Collection[Holder]) -> None:
+        for package in PACKAGES:
+            if own := [each for each in changed if each in package.found]:
+                foreign = PACKAGES.foreign_to(is_users=package.is_users)
+                discovery = Discovery(package.found, foreign, lambda _: False)
+                for holder in own:
+                    discovery.search_members(holder, package.found[holder])
+                package.note_new_holders()
+
+    # Imports.
+
+    def watch_imports(self, patches: Patches) -> None:
+        """A module is imported only once, so what that changes stays for all runs and clients."""
+        patches.call_before(_bootstrap, "module_from_spec", self._begin_import)
+        patches.call_before(vars(_bootstrap)["_ModuleLockManager"], "__exit__", self._end_import)
+
+    def _begin_import(self, _caller: FrameType, spec: Any) -> None:
+        if real_thread_id() == self._thread and is_program_module(spec.name):
+            if not self._imports:
+                self.look(Look.DORMANT_TOO)
+            self._imports.append(spec.name)
+
+    def _end_import(self, _caller: FrameType, manager: Any, *_: object) -> None:
+        if real_thread_id() != self._thread or manager._name not in self._imports:
+            return
+        del self._imports[self._imports.index(manager._name) :]
+        if not self._imports:
+            self.adopt_changes()
+        elif "." not in manager._name:  # the outer import may go on to use that package
+            PACKAGES.add_new_modules()
+
+
+def variables_with_tasks(holder: Holder, earlier: Contents) -> list[Any]:
+    """Return the keys whose values have changed to one that holds a simulated thread or task."""
+    if not isinstance(earlier, dict) or not isinstance(holder.contents, dict):
+        return []
+    changed = changed_items(earlier, holder.contents)
+    return [key for key, value in changed.items() if holds_simulated_task(value)]
+
+
+def _set_back(contents: Any, keys: Iterable[Any], earlier: Any) -> None:
+    for key in keys:
+        if key in earlier:
+            contents[key] = earlier[key]
+        else:
+            contents.pop(key, None)
+
+
+def forget_tasks(state: ModuleState, savepoint: Savepoint) -> list[Variable]:
+    """Undo each assignment since a savepoint that holds an ended thread. Return the variables."""
+    variables = []
+    for holder, earlier in list(savepoint.contents.items()):
+        variable = state.variable_of(holder)
+        if variable is not None and (keys := variables_with_tasks(holder, earlier)):
+            contents = dict(holder.contents)
+            _set_back(contents, keys, earlier)
+            state.write(holder, contents)
+            variables.append(variable._replace(name=variable.name or str(keys[0])))
+    return variables
+
+
+_open_states: dict[int, ModuleState] = {}
+"""That of each real thread that runs a test."""
+
+
+@contextmanager
+def module_state() -> Iterator[ModuleState]:
+    """Follow the modules during the block. Nested blocks share the result."""
+    thread = real_thread_id()
+    if thread in _open_states:
+        yield _open_states[thread]
+        return
+    with Patches() as patches:
+        state = _open_states[thread] = ModuleState()
+        patches.callback(_open_states.pop, thread)
+        state.watch_imports(patches)
+        yield state
+
+
+def _file_of(module: str) -> str:
+    return str(getattr(sys.modules.get(module), "__dict__", {}).get("__file__"))
+
+
+def files_of_class(cls: type) -> list[str]:
+    """Return the files that define a class and its bases."""
+    return [_file_of(each.__module__) for each in cls.__mro__]

@@ -1,0 +1,161 @@
+"""Decides which of the objects in modules the clients of one call of ``concurrently`` share.
+
+They share what the test has created and given to them, even if a module holds it too, as it holds
+a mock. They also share an object of a library that has a connection or a thread, which cannot be
+divided. Each client has its own contents for everything else.
+"""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Iterable, Iterator, Sequence
+from functools import partial
+from threading import Thread
+from traceback import walk_stack
+from types import CellType, FrameType, FunctionType, MethodType
+from typing import Any
+
+from wavetank.stateful.module_state.discovery import Found, Variable, is_users_class
+from wavetank.stateful.module_state.holders import Holder
+from wavetank.stateful.module_state.packages import is_test_file
+from wavetank.stateful.module_state.references import is_in_use, package_of_class, reachable
+from wavetank.stateful.module_state.savepoints import ModuleState, files_of_class
+from wavetank.stateful.user_code.call_sites import is_users_file
+
+_CONTAINERS = ("builtins", "collections", "queue", "threading", "types", "asyncio")
+
+
+class AddedObjects:
+    """The objects that a run has put into modules so far. Creating this begins to watch them.
+
+    - ``in_use``: by identity, the units that have a connection or a thread, and their variables.
+    """
+
+    def __init__(self, state: ModuleState) -> None:
+        self.in_use: dict[int, Variable] = {}
+        self._threads: set[int] = set()
+        found = _Without(state.found)
+        discovery = state.discovery(found, enters=self._enters)
+        for holder, variable in state.found.items():
+            if not holder.is_busy or holder.has_plain_values:
+                continue
+            if variable.unit is None or self._enters(variable.unit, variable):
+                discovery.search_members(holder, variable)
+        self.found: Found = dict(found)
+        for holder in self.found:
+            holder.update()
+        state.watch_added(self.found)
+
+    def threads(self) -> list[Variable]:
+        """Return the variables that hold a running thread, which a client does not inherit."""
+        return [each for key, each in self.in_use.items() if key in self._threads]
+
+    def _enters(self, unit: object, variable: Variable) -> bool:
+        """A queue or an event of the user's stays watched, since sharing it may hide a race."""
+        if id(unit) not in self.in_use and is_in_use(unit):
+            self.in_use[id(unit)] = variable
+            if issubclass(type(unit), Thread):
+                self._threads.add(id(unit))
+        return id(unit) not in self.in_use or (variable.is_users and _is_container(unit))
+
+
+class _Without(Found):
+    """New holders. It also claims to have the ``known`` ones, so that a search ends at those."""
+
+    def __init__(self, known: Found) -> None:
+        super().__init__()
+        self._known = known
+
+    def __contains__(self, holder: object) -> bool:
+        return holder in self._known or super().__contains__(holder)
+
+
+def _is_container(value: object) -> bool:
+    return package_of_class(type(value)) in _CONTAINERS
+
+
+class Sharing:
+    """The holders that clients share. It is a container of those.
+
+    The clients get their ``functions``, and the ``attributes`` of the machine. ``frames`` are those
+    of the user's, innermost first, of which the procedure has the first ``own_frames``.
+    """
+
+    def __init__(
+        self,
+        state: ModuleState,
+        functions: Iterable[object],
+        attributes: Iterable[object],
+        frames: Sequence[FrameType],
+        own_frames: int,
+    ) -> None:
+        self._state = state
+        self.added = AddedObjects(state)
+        older = {id(each.target) for each in state.found}
+        given = [*attributes, *(value for each in functions for value in _arguments_of(each))]
+        given += (e for each in frames[own_frames:] for e in _locals_of(each) if _is_tests_own(e))
+        created = (value for each in frames[:own_frames] for value in _locals_of(each))
+        given += (each for each in created if id(each) not in older and _is_tests_own(each))
+        found = reachable(given, _closure_of, lambda value: id(value) in older)
+        self._given = {id(each): each for each in found if not issubclass(type(each), type)}
+        members = reachable(each for each in self._given.values() if id(each) in older)
+        self._given |= {id(each): each for each in members if not issubclass(type(each), type)}
+
+    def __contains__(self, holder: object) -> bool:
+        assert isinstance(holder, Holder)
+        return self._is_given(holder) or not holder.is_separable or self._is_in_use(holder)
+
+    def _is_given(self, holder: Holder) -> bool:
+        return id(holder.target) in self._given or self._state.is_kept(holder)
+
+    def _is_in_use(self, holder: Holder) -> bool:
+        variable = self._state.variable_of(holder)
+        return variable is not None and id(variable.unit) in self.added.in_use
+
+    def inseparable_variable(self, holder: Holder) -> Variable | None:
+        """Return the user's variable for an object that the clients cannot each have."""
+        variable = self._state.variable_of(holder)
+        if variable is None or not variable.is_users or self._is_given(holder):
+            return None
+        is_busy_container = self._is_in_use(holder) and _is_container(variable.unit)
+        return variable if is_busy_container or not holder.is_separable else None
+
+
+def sharing_of_test(
+    state: ModuleState, machine: object, functions: Iterable[object], runner: FrameType | None
+) -> Sharing:
+    """Return what the calling test shares. The frame ``runner`` has called its procedure."""
+    classes = [each for each in type(machine).__mro__ if is_users_class(each)]
+    spaces = [vars(machine), *(vars(each) for each in classes)]
+    attributes = [value for each in spaces for name, value in each.items() if name[:2] != "__"]
+    stack = [frame for frame, _ in walk_stack(sys._getframe())]
+    inner = stack[: stack.index(runner)] if runner in stack else []
+    frames = [each for each in stack if is_users_file(each.f_code.co_filename)]
+    return Sharing(state, functions, attributes, frames, sum(each in inner for each in frames))
+
+
+def _locals_of(frame: FrameType) -> list[object]:
+    return [] if frame.f_locals is frame.f_globals else list(frame.f_locals.values())
+
+
+def _arguments_of(function: Any) -> Iterator[object]:
+    """Yield what a function carries with it. The object of a method may be a module's."""
+    if type(function) is partial:
+        yield from _arguments_of(function.func)
+        yield from (*function.args, *function.keywords.values())
+    elif type(function) is FunctionType:
+        cells = (each for each in function.__closure__ or () if each != CellType())
+        yield from (*(each.cell_contents for each in cells), *(function.__defaults__ or ()))
+    else:
+        yield [function.__self__ if type(function) is MethodType else function]
+
+
+def _closure_of(value: Any) -> Iterable[object]:
+    return (value.__closure__, value.__defaults__) if type(value) is FunctionType else ()
+
+
+def _is_tests_own(value: object) -> bool:
+    """Return whether a variable may have a fake or a record, and no object of the program."""
+    cls = type(value)
+    is_fake = is_users_class(cls) and is_test_file(files_of_class(cls)[0])
+    return is_fake or "<locals>" in cls.__qualname__ or _is_container(value)
