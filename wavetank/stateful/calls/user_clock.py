@@ -43,6 +43,9 @@ _WAITING_MODULES = ("multiprocessing", "threading", "queue", "asyncio", "concurr
 
 _STEP_TAKERS = ("wavetank.model.", "wavetank.core.runs.", "wavetank.stateful.execution.simulated")
 
+_CHECKERS = (*_STEP_TAKERS, "wavetank.stateful.conditions")
+"""These call the user's controllers and conditions as often as they need to."""
+
 
 class UserClock:
     """Follows the simulation of a machine's run, or all simulations of a plain test."""
@@ -92,7 +95,7 @@ class UserClock:
         if execution.rule_run is not None or not self.is_plain_test:
             is_counted = _is_read_in_each_run(execution, caller)
         else:
-            is_checking = execution.checks.is_checking or _is_in_step(caller)
+            is_checking = execution.checks.is_checking or _is_called_from(caller, _CHECKERS)
             is_counted = not (is_checking or _is_incidental(caller))
         if is_counted:
             steps[-1].note_read(now)
@@ -147,8 +150,12 @@ def _is_incidental(caller: FrameType) -> bool:
 
 
 def _is_in_step(caller: FrameType) -> bool:
+    return _is_called_from(caller, _STEP_TAKERS)
+
+
+def _is_called_from(caller: FrameType, prefixes: tuple[str, ...]) -> bool:
     modules = (frame.f_globals.get("__name__", "") for frame, _ in walk_stack(caller))
-    return any(each.startswith(_STEP_TAKERS) for each in modules)
+    return any(each.startswith(prefixes) for each in modules)
 
 
 _clocks: dict[int, list[UserClock]] = {}

@@ -43,7 +43,7 @@ def _needs_real_entropy(caller: FrameType) -> bool:
         if package_of(frame) not in sys.stdlib_module_names and package_of(frame) != "wavetank":
             return False
         frame = frame.f_back
-    return frame is not None
+    return frame is not None and module_of(frame) != "multiprocessing.pool"  # it only runs a job
 
 
 def _imported_module(caller: FrameType) -> str:
