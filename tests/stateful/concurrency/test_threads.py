@@ -1,5 +1,6 @@
 """Threads, queues and thread pools run under the scheduler, in simulated time."""
 
+import os
 import queue
 import select
 import signal
@@ -22,7 +23,6 @@ from tests.stateful.concurrency.machines import (
     summary_of,
 )
 from wavetank.core.errors import BadInput
-from wavetank.core.interception.thread_state import real_thread_id
 from wavetank.stateful.calls.concurrency import blocking, real_workers
 from wavetank.stateful.pass_warnings import WeakPassWarning
 
@@ -306,11 +306,23 @@ class Worker:
 WORKER = Worker()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("clients", [1, 2])
-def test_a_thread_that_a_module_keeps_is_no_counterexample(clients, monkeypatch):
-    monkeypatch.setitem(globals(), "WORKER", Worker())
-    with pytest.raises(BadInput, match=r"is undecided: .* the likely cause is state in a module"):
-        summary_of(lambda self: self.concurrently(*[WORKER.call] * clients))
+def test_each_client_starts_the_thread_of_a_module_itself(clients):
+    def go(self):
+        self.concurrently(*[WORKER.call] * clients, self.increment)
+
+    assert "complete: all" in summary_of(go)
+    assert WORKER.thread is None
+
+
+def test_a_thread_that_the_procedure_has_started_for_a_module_makes_its_clients_undecided():
+    def go(self):
+        WORKER.call()
+        self.concurrently(WORKER.call, WORKER.call)
+
+    with pytest.raises(BadInput, match=r"is undecided: .*test_threads\.WORKER"):
+        summary_of(go)
 
 
 def test_a_failure_that_an_earlier_run_has_caused_is_no_counterexample():
@@ -374,8 +386,8 @@ def test_a_procedure_that_spins_until_its_thread_acts_is_an_error(monkeypatch):
 
 
 def test_a_client_cannot_end_the_real_process():
-    with pytest.raises(BadInput, match=r"test_threads.py:\d+: client 1 calls signal.pthread_kill"):
-        once(lambda self: self.concurrently(lambda: signal.pthread_kill(real_thread_id(), 0)))
+    with pytest.raises(BadInput, match=r"test_threads.py:\d+: client 1 calls os._exit"):
+        once(lambda self: self.concurrently(lambda: os._exit(0)))
 
 
 def test_stop_after_ends_the_clients_that_have_not_returned():

@@ -12,7 +12,7 @@ import pytest
 from hypothesis.stateful import rule, run_state_machine_as_test
 
 from tests.stateful.apps import run_test
-from tests.stateful.processes.machines import report_of, search
+from tests.stateful.processes.machines import machine_of, report_of, search
 from wavetank.core.errors import BadInput
 from wavetank.stateful import EtcdMachine, across_runs
 
@@ -252,23 +252,19 @@ def test_across_runs_needs_a_mutable_object():
         across_runs(0)
 
 
-def test_a_plain_test_sees_its_procedures_changes_until_it_ends(module, pytester):
+def test_a_plain_test_sees_its_procedures_changes_until_it_ends(module, tank_simulation):
     program = module("SEEN = []\nMODE = 'real'")
-    pytester.makepyfile(f"""
-        from unittest import mock
 
-        import {program.__name__} as program
-        from tests.stateful.processes.machines import machine_of
+    def body(machine):
+        program.SEEN.append(1)
+        program.LAST = program.MODE
 
-        def test_first(tank_simulation):
-            with mock.patch.object(program, "MODE", "mocked"):
-                tank_simulation(machine=machine_of(lambda _: program.SEEN.append(1))).run()
-            assert program.SEEN == [1]
-
-        def test_second():
-            assert (program.SEEN, program.MODE) == ([], "real")
-    """)
-    pytester.runpytest_inprocess("-p", "no:cacheprovider").assert_outcomes(passed=2)
+    with mock.patch.object(program, "MODE", "mocked"):
+        tank_simulation(machine=machine_of(body)).run()
+    program.SEEN.append("the test's")
+    assert (program.SEEN[0], program.LAST) == (1, "mocked")
+    tank_simulation.close()
+    assert (program.SEEN, program.MODE) == (["the test's"], "real") and not hasattr(program, "LAST")
 
 
 @pytest.mark.slow
@@ -281,7 +277,7 @@ def test_a_failure_that_depends_on_other_runs_is_undecided(tmp_path, fails_in):
         marker.touch()
         assert is_first != (fails_in == "the first run")
 
-    with pytest.raises(BadInput, match="is undecided: .*does not repeat itself.*AssertionError"):
+    with pytest.raises(BadInput, match=r"is undecided: .*does not repeat itself.*AssertionError"):
         search(body)
 
 
@@ -296,7 +292,7 @@ def test_a_cache_that_cannot_be_restored_makes_a_pass_undecided():
         machine.etcd_client().get("key")
 
     with pytest.raises(
-        BadInput, match="(?s)undecided.*call 2 was etcd.put.*in another run etcd.get"
+        BadInput, match=r"(?s)undecided.*call 2 was etcd.put.*in another run etcd.get"
     ):
         search(body)
 

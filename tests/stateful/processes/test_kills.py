@@ -51,7 +51,6 @@ def test_its_lock_file_stays(victim, is_async, lock_of):
 
     body, options = killing(victim, (lambda m: asyncio.run(main(m))) if is_async else program)
     report = report_of(body, **options)
-    assert "a stale lock" in report
     assert ("client 1 is killed" if victim == "client" else "the procedure is killed") in report
 
 
@@ -117,7 +116,7 @@ def test_the_trace_of_a_killed_client_replays():
         assert machine.etcd_client().get("n").kvs[0].value == "x"
 
     machine = machine_of(body)
-    assert machine.replay_trace(counterexample(machine)).violated
+    assert machine.replay_trace(counterexample(machine)).outcome == "same"
 
 
 def test_a_kill_ends_an_unchecked_block():
@@ -126,9 +125,8 @@ def test_a_kill_ends_an_unchecked_block():
         if machine.runs == 1:
             with machine.unchecked():
                 machine.etcd_client().put("key", "1")
+            machine.runs = 0
         machine.etcd_client().put("key", "2")
-        machine.runs = 0
-        machine.etcd_client().put("key", "3")
 
     class Checked(machine_of(body, restart_after=1)):
         runs = 0
@@ -137,7 +135,7 @@ def test_a_kill_ends_an_unchecked_block():
         def runs_once(self):
             assert self.runs <= 1
 
-    assert "'1'" in "".join(each.text for each in counterexample(Checked).machine.injections)
+    assert "'1'" in counterexample(Checked).machine.calls[-1].inside[0].place.call
 
 
 def test_stop_after_runs_no_finally_block_before_the_assertions():

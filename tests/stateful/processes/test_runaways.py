@@ -6,6 +6,7 @@ import threading
 import time
 from functools import partial
 from urllib.parse import urlsplit
+from urllib.request import urlopen
 
 import pytest
 
@@ -45,6 +46,7 @@ def recursion(machine):
 
 
 def unread_bytes(machine):
+    urlopen(f"{machine.etcd_url}/v3/kv/put", b'{"key": "aw=="}').close()
     sock = socket.create_connection(("127.0.0.1", urlsplit(machine.etcd_url).port))
     while True:
         sock.sendall(b"x" * 10)
@@ -63,7 +65,8 @@ RUNAWAYS = {
 @pytest.mark.parametrize("is_client", [True, False])
 @pytest.mark.parametrize("limit", Limit)
 def test_each_limit_names_the_line(play, monkeypatch, limit, is_client):
-    monkeypatch.setattr(limit, "most", 40)
+    most = 900 if limit is Limit.UNREAD_BYTES else 40
+    monkeypatch.setattr(limit, "most", most)
     program = RUNAWAYS[limit]
-    with pytest.raises(BadInput, match=rf"test_runaways.py:\d+: .* more than 40 {limit.what}"):
+    with pytest.raises(BadInput, match=rf"test_runaways.py:\d+: .* more than {most} {limit.what}"):
         play(lambda m: m.concurrently(partial(program, m)) if is_client else program(m))

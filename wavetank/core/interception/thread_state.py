@@ -87,6 +87,8 @@ class _MainThread(threading.Thread):
         return True
 
     def join(self, timeout: float | None = None) -> None:
+        if self is threading.current_thread():
+            raise RuntimeError("cannot join current thread")
         threading.Event().wait(timeout)
 
 

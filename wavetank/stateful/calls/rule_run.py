@@ -8,6 +8,7 @@ through their scheduler. ``injector.py`` decides what happens to those calls.
 from __future__ import annotations
 
 import sys
+import warnings
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, nullcontext
@@ -292,7 +293,7 @@ class RuleRun:
             hidden = runtime.hidden_failure()
             self._end_process(runtime)
             if not self.killed_code.halted:
-                self._run_finalizers(runtime)
+                self._run_finalizers(runtime, has_garbage=bool(self.log.library_work))
             if hidden is not None and not isinstance(sys.exception(), _INTERRUPTS):
                 self.stop(hidden)
 
@@ -318,8 +319,8 @@ class RuleRun:
         """Let it end at last. Undo what its ``finally`` blocks store, and refuse their calls."""
         if not self.killed_code.halted:
             return
-        with ExitStack() as stack:
-            stack.callback(self._run_finalizers, runtime)
+        with warnings.catch_warnings(action="ignore"), ExitStack() as stack:
+            stack.callback(self._run_finalizers, runtime, has_garbage=True)
             stack.callback(runtime.end_process)
             stack.callback(restore_point(self._execution.machine))
             stack.enter_context(runtime.processes.without_effect())
@@ -340,13 +341,13 @@ class RuleRun:
             self._unwind = outer
         self._warn_of_handler(unwind)
 
-    def _run_finalizers(self, runtime: Runtime) -> None:
+    def _run_finalizers(self, runtime: Runtime, *, has_garbage: bool) -> None:
         """Run those of the ended process now, while every call and wait is refused."""
         unwind = self._unwind
         self._unwind = Unwind(None, self._runner)
         try:
             runtime.processes.drop_ended()
-            if self.log.library_work:
+            if has_garbage:
                 finalize_young_objects()
         finally:
             self._unwind = unwind

@@ -11,7 +11,7 @@ first run is repeated before any verdict, which shows what the others have left 
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from hypothesis.errors import FailedHealthCheck
 
@@ -26,9 +26,6 @@ from wavetank.stateful.user_code.call_sites import method_of
 
 if TYPE_CHECKING:
     from wavetank.stateful.execution.execution import Execution
-
-Rerun: TypeAlias = Callable[[Any, MachineScript], object]
-"""Plays a script on a new instance like the given one."""
 
 UNREPEATABLE = "unrepeatable "
 """Followed by a procedure's name, the key of its gap."""
@@ -46,6 +43,15 @@ class CallNotRepeated(BadInput, FailedHealthCheck):
     """Hypothesis reports a health check at once. It would repeat any other error, in vain."""
 
 
+class _FirstRun(NamedTuple):
+    """The ``script`` up to the first call of a procedure that has returned, and its ``history``."""
+
+    machine: str
+    factory: Callable[[], Any]
+    script: MachineScript
+    history: int
+
+
 class DeterminismCheck:
     """Compares the runs of one test. ``differences`` has the first one of each procedure."""
 
@@ -53,17 +59,16 @@ class DeterminismCheck:
         self._next_calls: dict[int, str] = {}
         self._passed: set[int] = set()
         self.differences: dict[str, str] = {}
-        self._first_run: tuple[Execution[Any], MachineScript, int] | None = None
+        self._first_run: _FirstRun | None = None
 
-    def repeat_first_run(self, rerun: Rerun) -> None:
+    def repeat_first_run(self, rerun: Callable[[Any, MachineScript], object]) -> None:
         """Raise ``CallNotRepeated`` if the first run now ends otherwise, or any has differed."""
         __tracebackhide__ = True
         if self._first_run is None:
             return
-        execution, script, _ = self._first_run
-        rerun(execution.machine, script)
+        rerun(self._first_run.factory, self._first_run.script)
         for difference in self.differences.values():
-            raise CallNotRepeated(f"{type(execution.machine).__name__} is undecided: {difference}")
+            raise CallNotRepeated(f"{self._first_run.machine} is undecided: {difference}")
 
     def compare(self, execution: Execution[Any], name: str, log: RuleLog) -> None:
         """Compare the call of a procedure that has just ended with those of earlier runs."""
@@ -90,8 +95,10 @@ class DeterminismCheck:
         if self._first_run is None and log.seconds is not None and not is_real:
             entries = tuple(each.entry for each in execution.spans)
             script = MachineScript(entries, start=execution.start, fair_time=execution.fair_time)
-            self._first_run = execution, script, history
-        is_first_run = self._first_run is not None and self._first_run[2] == history
+            machine = execution.machine
+            factory = machine._wavetank_factory
+            self._first_run = _FirstRun(type(machine).__name__, factory, script, history)
+        is_first_run = self._first_run is not None and self._first_run.history == history
         if not (is_first_run or log.clients or log.library_work):
             return
         if log.seconds is not None:

@@ -6,7 +6,7 @@ Shrinking, saved traces, timelines and the ``tank_simulation`` fixture call rule
 from __future__ import annotations
 
 from collections.abc import Callable
-from contextlib import AbstractContextManager
+from contextlib import AbstractContextManager, suppress
 from contextvars import ContextVar
 from typing import TYPE_CHECKING, Any, TypeVar
 
@@ -106,6 +106,13 @@ def rerun_script(
         return None
     finally:
         reset_hypothesis_targets()
+
+
+def repeat_script(factory: Callable[[], ModelMachine[Any]], script: MachineScript) -> None:
+    """Run a script on a new instance only so that its calls are compared with earlier ones."""
+    with suppress(InvalidScript, OutsideSlice, UnsatisfiedAssumption):
+        run_script_on_new_machine(new_machine_from(factory, script), script)
+    reset_hypothesis_targets()
 
 
 def run_script_on_new_machine(

@@ -26,7 +26,7 @@ from wavetank.stateful.context.drawn_assumptions import plainest
 from wavetank.stateful.context.generated_starts import start_generator
 from wavetank.stateful.execution.determinism import unconfirmed
 from wavetank.stateful.execution.execution import build_violation_error
-from wavetank.stateful.execution.script_replay import rerun_script
+from wavetank.stateful.execution.script_replay import repeat_script, rerun_script
 from wavetank.stateful.execution.scripts import (
     MachineFailure,
     MachineScript,
@@ -76,7 +76,7 @@ class _Shrinker:
 
     def shrink(self) -> MachineFailure:
         """Simplify the durations, then the entries and their contents, and last the cluster."""
-        self._machine._wavetank_test.cluster.determinism.repeat_first_run(rerun_script)
+        self._machine._wavetank_test.cluster.determinism.repeat_first_run(repeat_script)
         self._found = self._with_plainest_draws()
         entries = self._first_attempt()
         if entries is None and _has_repeatable_procedure(self._found):

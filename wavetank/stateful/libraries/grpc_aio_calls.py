@@ -51,6 +51,7 @@ class Changes:
         for waiter in self._waiters:
             if not (waiter.done() or waiter.get_loop().is_closed()):
                 waiter.set_result(None)
+                waiter.get_loop().call_soon_threadsafe(bool)  # the server's task may be calling
 
 
 def _send(end: ClientEnd, request: Any, too_large: Status | None = None) -> None:
@@ -92,7 +93,7 @@ class AsyncCall(grpc.aio.Call):  # type: ignore[misc]
             if self._timer is not None:
                 self._timer.cancel()
             if self._callbacks and not self._loop.is_closed():
-                self._loop.call_soon(self._run_callbacks)
+                self._loop.call_soon_threadsafe(self._run_callbacks)
         self._changes.notify()
 
     def _run_callbacks(self) -> None:
@@ -105,7 +106,7 @@ class AsyncCall(grpc.aio.Call):  # type: ignore[misc]
         if asyncio._get_running_loop() is self._loop:
             function()
         else:
-            self._loop.call_soon(function)
+            self._loop.call_soon_threadsafe(function)
 
     async def _wait(self, is_ready: Callable[[], bool]) -> None:
         __tracebackhide__ = True

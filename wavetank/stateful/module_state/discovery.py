@@ -43,6 +43,7 @@ from wavetank.stateful.module_state.native_holders import (
     CacheHolder,
     CountHolder,
     IteratorHolder,
+    LocalHolder,
     LockHolder,
     LoopHolder,
     PoolHolder,
@@ -206,7 +207,7 @@ class Discovery:
         elif issubclass(cls, _WRAPPERS):
             self._follow(gc.get_referents(value), variable)
         elif issubclass(cls, threading.local):
-            self._follow([threading.local.__getattribute__(value, "__dict__")], variable)
+            self._add(LocalHolder, value, variable)
         elif cls is count and CountHolder.fits(value):
             self._add(CountHolder, value, variable)
         else:

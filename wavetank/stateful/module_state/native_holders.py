@@ -8,6 +8,7 @@ from __future__ import annotations
 import ctypes
 import gc
 import sys
+import threading
 from _thread import LockType, RLock, allocate_lock
 from functools import cache, lru_cache
 from itertools import count
@@ -15,7 +16,8 @@ from random import Random
 from typing import Any
 
 from wavetank.core.errors import InternalError
-from wavetank.stateful.module_state.holders import Contents, Holder
+from wavetank.core.interception.thread_state import real_thread_id
+from wavetank.stateful.module_state.holders import Contents, DictHolder, Holder
 
 _HEADER = ("_header", ctypes.c_char * object.__basicsize__)
 
@@ -191,6 +193,28 @@ class IteratorHolder(Holder):
         size = type(self.target).__basicsize__ - object.__basicsize__
         fields = ctypes.string_at(id(self.target) + object.__basicsize__, size)
         return fields, *map(id, gc.get_referents(self.target))
+
+
+class LocalHolder(DictHolder):
+    """A ``threading.local``, as the test's real thread sees it. A simulated one starts empty."""
+
+    __slots__ = ("_is_known", "_local")
+    is_separable = False
+
+    def __init__(self, target: Any) -> None:
+        self._local = target
+        self._is_known = False
+        super().__init__({})
+        self.is_busy = True
+        self.update()
+
+    def update(self) -> Contents | None:
+        """A client may have imported its module."""
+        if not self._is_known and threading.get_ident() == real_thread_id():
+            self._is_known = True
+            self.target = threading.local.__getattribute__(self._local, "__dict__")
+            self.contents = self.read()
+        return super().update()
 
 
 class LoopHolder(Holder):

@@ -20,7 +20,7 @@ from typing import Any
 from wavetank.core.interception.patches import Patches
 from wavetank.core.interception.thread_state import real_thread_id
 from wavetank.stateful.module_state.discovery import Discovery, Found, Variable, known_holder
-from wavetank.stateful.module_state.holders import Contents, Holder, changed_items
+from wavetank.stateful.module_state.holders import Contents, Holder, VariableHolder, changed_items
 from wavetank.stateful.module_state.kept import Kept
 from wavetank.stateful.module_state.packages import PACKAGES, Change, Package, is_test_file
 from wavetank.stateful.module_state.references import holds_simulated_task
@@ -179,7 +179,7 @@ class ModuleState:
         """Replace the contents of a holder, except for what is kept."""
         if not holder.is_writable or self.is_kept(holder):
             return
-        if type(holder.target) is ModuleType:
+        if type(holder) is VariableHolder and type(holder.target) is ModuleType:
             variables = vars(holder.target)
             kept = self.kept.names.get(id(variables), ())
             contents = contents | {name: variables[name] for name in kept if name in variables}

@@ -12,11 +12,12 @@ from collections.abc import Iterable, Iterator, Sequence
 from functools import partial
 from threading import Thread
 from traceback import walk_stack
-from types import CellType, FrameType, FunctionType, MethodType
+from types import CellType, FrameType, FunctionType, MethodType, ModuleType
 from typing import Any
 
 from wavetank.stateful.module_state.discovery import Found, Variable, is_users_class
 from wavetank.stateful.module_state.holders import Holder
+from wavetank.stateful.module_state.native_holders import CACHE_TYPE
 from wavetank.stateful.module_state.packages import is_test_file
 from wavetank.stateful.module_state.references import is_in_use, package_of_class, reachable
 from wavetank.stateful.module_state.savepoints import ModuleState, files_of_class
@@ -96,10 +97,10 @@ class Sharing:
         given += (e for each in frames[own_frames:] for e in _locals_of(each) if _is_tests_own(e))
         created = (value for each in frames[:own_frames] for value in _locals_of(each))
         given += (each for each in created if id(each) not in older and _is_tests_own(each))
-        found = reachable(given, _closure_of, lambda value: id(value) in older)
-        self._given = {id(each): each for each in found if not issubclass(type(each), type)}
-        members = reachable(each for each in self._given.values() if id(each) in older)
-        self._given |= {id(each): each for each in members if not issubclass(type(each), type)}
+        roots = [each for each in given if id(each) not in older or not _is_code(each)]
+        found = list(reachable(roots, _closure_of, lambda value: id(value) in older))
+        found += reachable(each for each in found if id(each) in older)
+        self._given = {id(each): each for each in found if not _is_code(each)}
 
     def __contains__(self, holder: object) -> bool:
         assert isinstance(holder, Holder)
@@ -148,6 +149,11 @@ def _arguments_of(function: Any) -> Iterator[object]:
         yield from (*(each.cell_contents for each in cells), *(function.__defaults__ or ()))
     else:
         yield [function.__self__ if type(function) is MethodType else function]
+
+
+def _is_code(value: object) -> bool:
+    """A test that imports these does not give them to its clients."""
+    return issubclass(type(value), (type, ModuleType, FunctionType, CACHE_TYPE))
 
 
 def _closure_of(value: Any) -> Iterable[object]:

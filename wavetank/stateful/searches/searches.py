@@ -20,7 +20,7 @@ from wavetank.search.reduction.reads import OutsideSlice
 from wavetank.stateful.calls.failure_kinds import is_test_failure
 from wavetank.stateful.context.case_failures import SearchFailure
 from wavetank.stateful.context.machine_test import MachineTest
-from wavetank.stateful.execution.script_replay import rerun_script
+from wavetank.stateful.execution.script_replay import repeat_script
 from wavetank.stateful.options.definitions import MachineKind
 from wavetank.stateful.searches.budget import new_engine
 from wavetank.stateful.searches.controllers import (
@@ -106,7 +106,7 @@ def _find_failure(test: MachineTest, wanted: settings) -> SearchFailure | None:
             return None
         kinds = [RANDOM_RUNS]  # Hypothesis repeats a blob, or else skips the test
     if (failed := _search(test, wanted, kinds)) is None:
-        test.cluster.determinism.repeat_first_run(rerun_script)
+        test.cluster.determinism.repeat_first_run(repeat_script)
         add_controllers_to_summary(test)
         return None
     if failed.failure.is_counterexample:

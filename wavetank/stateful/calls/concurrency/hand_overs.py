@@ -10,6 +10,7 @@ has given to them. Such a thread works for the client that has woken it last.
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from threading import Timer
 
 from wavetank.stateful.calls.concurrency.tasks import Task, TaskKind
 
@@ -35,7 +36,7 @@ def has_busy_threads(tasks: Sequence[Task], client: int, now: float) -> bool:
     own = [each for each in tasks if each.client == client]
     busy = [each.principal for each in own if each.is_due(now)]
     return any(
-        each in busy or not each.is_librarys_thread
+        each in busy or isinstance(each.thread.thread, Timer) or not each.is_librarys_thread
         for each in own
         if each.kind is TaskKind.THREAD and each.thread and not each.thread.thread.daemon
     )
