@@ -15,16 +15,13 @@ from tests.stateful.concurrency.machines import Etcd
 from tests.stateful.differential import table
 from wavetank.programs.processes.isolation import isolation_unavailable_reason
 from wavetank.stateful import procedure
-from wavetank.stateful.runtime.callers import NotSimulated
 
 pytestmark = pytest.mark.slow
 
 PROGRAMS = table.load_programs()
 
-REFUSED_IN_CLIENT = {"processes.signal_to_one_thread": "signal.pthread_kill"}
-"""The programs that wavetank refuses, with the name that its error has."""
-
 REFUSED_IN_SANDBOX = {"processes.child_process": "cannot run"}
+"""The programs that wavetank refuses, with the name that its error has."""
 
 OPERATOR = f"""
 sys.path.insert(0, {str(Path(table.__file__).parent)!r})
@@ -87,11 +84,7 @@ def test_a_procedure_agrees_with_python(name, native):
 
 @pytest.mark.parametrize("name", PROGRAMS)
 def test_a_client_agrees_with_python(name, native):
-    if name in REFUSED_IN_CLIENT:
-        with pytest.raises(NotSimulated, match=REFUSED_IN_CLIENT[name]):
-            runner_of(name).as_client()
-    else:
-        assert repr(runner_of(name).as_client()) == native[name]
+    assert repr(runner_of(name).as_client()) == native[name]
 
 
 @pytest.mark.parametrize("name", PROGRAMS)

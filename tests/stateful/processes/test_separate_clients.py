@@ -2,15 +2,19 @@
 
 import asyncio
 import atexit
+import importlib
+import logging
 import os
 import platform
 import random
 import signal
 import socket
+import sys
 import threading
 import time
 import uuid
 from functools import partial
+from logging.handlers import BufferingHandler
 from unittest import mock
 
 import pytest
@@ -263,6 +267,49 @@ def test_a_daemon_thread_runs_no_finally_block_when_its_client_ends(play):
         return len(machine.etcd_client().get("began").kvs)
 
     assert play(body) == 1
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "identity", ["os.getpid()", "uuid.uuid4()", "random.random()", "os.getenv('HOSTNAME')"]
+)
+def test_each_client_imports_a_module_itself_that_reads_its_identity(
+    module, write_module, identity
+):
+    metrics = module("NAMES = []", "site-packages")
+    inner = write_module(f"import os, random, uuid\nIDENTITY = {identity}")
+    outer = write_module(f"""
+        from {inner} import IDENTITY
+        from {metrics.__name__} import NAMES
+
+        assert "requests" not in NAMES
+        NAMES.append("requests")
+    """)
+
+    def client():
+        first = importlib.import_module(outer).IDENTITY
+        time.sleep(1)
+        assert first == importlib.import_module(outer).IDENTITY
+        return first
+
+    def body(machine):
+        assert len(set(machine.concurrently(client, client, pause=0))) == 2
+
+    search(body)
+    assert outer not in sys.modules and not metrics.NAMES
+
+
+def test_each_client_configures_its_own_loggers(play, caplog):
+    def client():
+        logger = logging.getLogger("separate.audit")
+        logger.addHandler(handler := BufferingHandler(9))
+        logger.setLevel(logging.INFO)
+        time.sleep(1)
+        logger.info("once")
+        return len(handler.buffer)
+
+    assert play(lambda machine: machine.concurrently(client, client)) == [1, 1]
+    assert caplog.messages == ["once", "once"] and not logging.getLogger("separate.audit").handlers
 
 
 # Signals.

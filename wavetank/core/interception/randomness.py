@@ -53,18 +53,24 @@ class _Streams:
 
 
 class Randomness:
-    """Has separate streams of random values for each name. The initial name is ""."""
+    """Has separate streams of random values for each name. The initial name is "".
+
+    ``drawing_modules`` are those that have taken values at their import.
+    """
 
     def __init__(self, seed: int | str) -> None:
         self._seed = seed
         self._present = _Streams(seed)
         self._named = {"": self._present}
+        self._name = ""
+        self.drawing_modules: set[str] = set()
         self._of_modules: dict[str, _Streams] = {}
 
     def use(self, name: str) -> None:
         """Take all random values from the streams of this name, which go on where they were."""
         if name not in self._named:
             self._named[name] = _Streams(f"{self._seed}{name}")
+        self._name = name
         streams = self._named[name]
         if streams is self._present:
             return
@@ -79,7 +85,9 @@ class Randomness:
         """Return those of the import of this module, or without a name the present ones."""
         if not imported_module:
             return self._present
-        return self._of_modules.setdefault(imported_module, _Streams(imported_module))
+        self.drawing_modules.add(imported_module)
+        seed = imported_module + self._name
+        return self._of_modules.setdefault(seed, _Streams(seed))
 
 
 def patch_randomness(

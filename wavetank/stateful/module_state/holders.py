@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import gc
-import os
 from collections import OrderedDict, deque
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
@@ -259,45 +258,3 @@ class CellHolder(Holder):
             self.target.cell_contents = contents[0]
         else:
             del self.target.cell_contents
-
-
-class EnvironmentHolder(Holder):
-    """``os.environ``."""
-
-    __slots__ = ()
-
-    def read(self) -> Contents:
-        """Return the encoded variables."""
-        return dict(self.target._data)
-
-    def write(self, contents: Any) -> None:
-        """Set them for child processes too."""
-        environment = self.target
-        for key, value in changed_items(environment._data, contents).items():
-            if value is ABSENT:
-                del environment[environment.decodekey(key)]
-            else:
-                environment[environment.decodekey(key)] = environment.decodevalue(value)
-
-    def containers(self) -> tuple[object, ...]:
-        """Return the ``dict`` behind it."""
-        return (self.target._data,)
-
-
-class FolderHolder(Holder):
-    """The working directory."""
-
-    __slots__ = ()
-    has_plain_values = True
-
-    def read(self) -> Contents:
-        """Return its path, unless it has been deleted."""
-        try:
-            return (os.getcwd(),)  # noqa: PTH109
-        except OSError:
-            return ()
-
-    def write(self, contents: Any) -> None:
-        """Change to it, if it still exists."""
-        with suppress(OSError, IndexError):
-            os.chdir(contents[0])

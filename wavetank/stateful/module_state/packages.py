@@ -9,7 +9,7 @@ import ctypes
 import gc
 import os
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from pathlib import PurePath
 from types import ModuleType
 
@@ -17,9 +17,12 @@ from wavetank.stateful.module_state.discovery import Discovery, Found, Variable,
 from wavetank.stateful.module_state.holders import (
     CollectionHolder,
     Contents,
+    Holder,
+)
+from wavetank.stateful.module_state.process_holders import (
     EnvironmentHolder,
     FolderHolder,
-    Holder,
+    LoggingHolder,
 )
 from wavetank.stateful.module_state.references import TOOLS
 from wavetank.stateful.user_code.call_sites import is_users_file
@@ -78,7 +81,7 @@ class Package:
 
 
 class Packages:
-    """All packages by name. ``process`` has the environment and the working directory."""
+    """All packages by name. ``process`` has the environment, the folder and the loggers."""
 
     def __init__(self) -> None:
         self.by_name: dict[str, Package] = {}
@@ -110,19 +113,21 @@ class Packages:
             package.found = {}
             self._search(package, list(package.modules))
         self.add_new_modules()
-        owners = {EnvironmentHolder: os.environ, FolderHolder: os, CollectionHolder: sys.argv}
-        self.process.found = {
-            holder_of(kind, target): Variable("os", "environ", is_users=True)
-            for kind, target in owners.items()
-            if kind is not EnvironmentHolder or hasattr(target, "_data")  # else it is a mock
-        }
+        holders = [
+            LoggingHolder(object()),
+            FolderHolder(object()),
+            holder_of(CollectionHolder, sys.argv),
+        ]
+        if hasattr(os.environ, "_data"):  # else it is a mock
+            holders.append(EnvironmentHolder(os.environ))
+        self.process.found = dict.fromkeys(holders, Variable("os", "environ", is_users=False))
         self.process.note_new_holders()
         self.process.changes(is_thorough=True)
 
-    def add_new_modules(self) -> None:
+    def add_new_modules(self, left_out: Iterable[str] = ()) -> None:
         """Search the modules whose import has ended since the last call."""
         new: dict[Package, list[str]] = {}
-        for name in sorted(sys.modules.keys() - self._modules.keys()):
+        for name in sorted(sys.modules.keys() - self._modules.keys() - set(left_out)):
             module = sys.modules.get(name)
             if not _is_being_imported(module):
                 self._modules[name] = module

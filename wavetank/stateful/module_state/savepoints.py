@@ -13,18 +13,17 @@ import sys
 from collections.abc import Collection, Container, Iterable, Iterator
 from contextlib import contextmanager
 from enum import Enum, auto
-from importlib import _bootstrap
-from types import FrameType, ModuleType
+from types import ModuleType
 from typing import Any
 
 from wavetank.core.interception.patches import Patches
 from wavetank.core.interception.thread_state import real_thread_id
 from wavetank.stateful.module_state.discovery import Discovery, Found, Variable, known_holder
 from wavetank.stateful.module_state.holders import Contents, Holder, VariableHolder, changed_items
+from wavetank.stateful.module_state.imports import Imports
 from wavetank.stateful.module_state.kept import Kept
 from wavetank.stateful.module_state.packages import PACKAGES, Change, Package, is_test_file
 from wavetank.stateful.module_state.references import holds_simulated_task
-from wavetank.stateful.runtime.callers import is_program_module
 from wavetank.stateful.user_code.call_sites import is_users_file
 
 FIRST_LOOKS = 30
@@ -67,8 +66,9 @@ class ModuleState:
         self._savepoints: list[Savepoint] = []
         self._known_files: set[str] = set()
         self._first_looks = FIRST_LOOKS
-        self._imports: list[str] = []
-        self._thread = real_thread_id()
+        self.imports = Imports(self)
+        PACKAGES.process.found[self.imports.own] = Variable("sys", "modules", is_users=False)
+        PACKAGES.process.note_new_holders()
         self._activate_packages()
 
     # What is restored.
@@ -201,7 +201,7 @@ class ModuleState:
                 if holder in each.contents:
                     each.contents[holder] = holder.with_change(each.contents[holder], previous)
                     _set_back(each.contents[holder], tasks, previous)
-        PACKAGES.add_new_modules()
+        self.add_new_modules()
         self._search_members([holder for holder, _ in changes])
         self._activate_packages()
         self.kept = Kept()
@@ -217,25 +217,21 @@ class ModuleState:
 
     # Imports.
 
-    def watch_imports(self, patches: Patches) -> None:
-        """A module is imported only once, so what that changes stays for all runs and clients."""
-        patches.call_before(_bootstrap, "module_from_spec", self._begin_import)
-        patches.call_before(vars(_bootstrap)["_ModuleLockManager"], "__exit__", self._end_import)
+    def look_at_all(self) -> None:
+        """Record the changes so far, so that they do not count as those of an import."""
+        self.look(Look.DORMANT_TOO)
 
-    def _begin_import(self, _caller: FrameType, spec: Any) -> None:
-        if real_thread_id() == self._thread and is_program_module(spec.name):
-            if not self._imports:
-                self.look(Look.DORMANT_TOO)
-            self._imports.append(spec.name)
+    def add_new_modules(self) -> None:
+        """Take the present state of the modules that have been imported as their first."""
+        PACKAGES.add_new_modules(self.imports.unshared)
 
-    def _end_import(self, _caller: FrameType, manager: Any, *_: object) -> None:
-        if real_thread_id() != self._thread or manager._name not in self._imports:
-            return
-        del self._imports[self._imports.index(manager._name) :]
-        if not self._imports:
-            self.adopt_changes()
-        elif "." not in manager._name:  # the outer import may go on to use that package
-            PACKAGES.add_new_modules()
+    def record_own_import(self) -> None:
+        """Count its changes as the run's. It recurs, so restore any library that it changes."""
+        changed = {holder for holder, _ in self.look(Look.DORMANT_TOO)}
+        self.add_new_modules()
+        for package in PACKAGES:
+            if not changed.isdisjoint(package.found):
+                self._activate(package)
 
 
 def variables_with_tasks(holder: Holder, earlier: Contents) -> list[Any]:
@@ -281,7 +277,7 @@ def module_state() -> Iterator[ModuleState]:
     with Patches() as patches:
         state = _open_states[thread] = ModuleState()
         patches.callback(_open_states.pop, thread)
-        state.watch_imports(patches)
+        state.imports.patch(patches)
         yield state
 
 

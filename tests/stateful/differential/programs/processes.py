@@ -29,3 +29,21 @@ def signal_to_one_thread():
 
 def child_process():
     return subprocess.run([sys.executable, "-S", "-c", ""], check=False).returncode
+
+
+def handler_of_its_own_signal():
+    got = []
+    previous = signal.signal(signal.SIGUSR1, lambda number, _: got.append(number))
+    try:
+        os.kill(os.getpid(), signal.SIGUSR1)
+        signal.raise_signal(signal.SIGUSR1)
+    finally:
+        signal.signal(signal.SIGUSR1, previous)
+    return got, signal.getsignal(signal.SIGUSR1)
+
+
+def waits_for_its_timer():
+    timer = threading.Timer(0.001, int)
+    timer.start()
+    timer.join()
+    return timer.is_alive(), timer in threading.enumerate()

@@ -4,14 +4,20 @@ from __future__ import annotations
 
 import os
 import platform
+import random
 import socket
 import sys
 import threading
-from collections.abc import Callable
-from itertools import count
+from collections.abc import Callable, Collection, Iterator
+from contextlib import contextmanager
+from itertools import count, islice
+from traceback import walk_stack
+from types import FrameType
 from typing import TYPE_CHECKING, Any
 
 from wavetank.core.interception.built_ins import BuiltInFunction, original_function
+from wavetank.core.interception.patches import Patches
+from wavetank.core.modules.frames import module_of
 from wavetank.stateful.calls.processes.processes import Process
 
 if TYPE_CHECKING:
@@ -25,13 +31,36 @@ def patch_identity(runtime: Runtime) -> None:
     """Patch the functions until the procedure ends."""
     real_pid = _GET_PID.real()
     system = platform.uname()  # it keeps its first result
+    readers: set[str] = set()
 
     def client() -> Process | None:
         caller = sys._getframe(1).f_back
         present = runtime.processes.present
         if caller is None or not present.number or _GET_PID.real() != real_pid:
             return None
-        return present if runtime.controls(caller) else None
+        if not runtime.controls(caller):
+            return None
+        readers.update(_importing_modules(caller))
+        return present
+
+    @contextmanager
+    def watch_import() -> Iterator[Callable[[Collection[str]], bool]]:
+        """A variable of the environment counts if the client has its own value."""
+        process = runtime.processes.present
+        drawn = random.getstate()
+
+        def note_variable(caller: FrameType, _environment: object, name: str) -> None:
+            if runtime.processes.has_own_variable(name):
+                readers.update(_importing_modules(caller))
+
+        def has_read(modules: Collection[str]) -> bool:
+            drawing = runtime.processes.randomness.drawing_modules
+            is_read = random.getstate() != drawn or not (readers | drawing).isdisjoint(modules)
+            return bool(process.number) and is_read
+
+        with Patches() as patches:
+            patches.call_before(os._Environ, "__getitem__", note_variable)
+            yield has_read
 
     def get_pid() -> int | None:
         return process.pid if (process := client()) else _GET_PID.real()
@@ -47,10 +76,17 @@ def patch_identity(runtime: Runtime) -> None:
     def describe_platform(real: Callable[[], Any]) -> Any:
         return system._replace(node=process.host_name) if (process := client()) else real()
 
+    runtime.patches.set(runtime.processes.modules.imports, watch_identity=watch_import)
     runtime.patches.redirect(_GET_PID, get_pid)
     runtime.patches.redirect(_GET_HOST_NAME, get_host_name)
     runtime.patches.replace(os, uname=describe_system)
     runtime.patches.replace(platform, uname=describe_platform)
+
+
+def _importing_modules(caller: FrameType) -> list[str]:
+    """Return the innermost module whose import has led to this frame, if there is one."""
+    frames = (frame for frame, _ in walk_stack(caller) if frame.f_code.co_name == "<module>")
+    return [module_of(each) for each in islice(frames, 1)]
 
 
 def set_host_variable(process: Process) -> None:

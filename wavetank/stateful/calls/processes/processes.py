@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from math import inf
@@ -73,7 +74,7 @@ class Processes:
 
     def __init__(self, modules: ModuleState, randomness: Randomness) -> None:
         self.modules = modules
-        self._randomness = randomness
+        self.randomness = randomness
         self.procedure = Process(0)
         self.present = self.procedure
         self.clients: dict[int, Process] = {}
@@ -85,6 +86,7 @@ class Processes:
         self._fork = Savepoint()
         self._start = Savepoint()
         self._ended_modules: list[Savepoint] = []
+        self._environment: dict[object, object] = {}
         self._changers: dict[Holder, int] = {}
         self._locks: dict[int, tuple[Holder, Variable]] = {}
 
@@ -136,6 +138,7 @@ class Processes:
         self._sharing = shared()
         self._fork = self.modules.save(self._sharing)
         self._changers.clear()
+        self._environment = dict(getattr(os.environ, "_data", {}))
         found = (*self.modules.found.items(), *self.modules.added.found.items())
         twinned = (each for each in found if type(each[0]) in (LockHolder, PoolHolder))
         self._locks = {id(holder.target): (holder, variable) for holder, variable in twinned}
@@ -163,6 +166,12 @@ class Processes:
         self._sharing = None
         self._locks = {}
 
+    def has_own_variable(self, name: str) -> bool:
+        """Return whether the present client has changed a variable of its environment."""
+        environment: Any = os.environ
+        key = environment.encodekey(name)
+        return bool(environment._data.get(key) != self._environment.get(key))
+
     def with_id(self, pid: int) -> Process | None:
         """Return the client that has or had this process ID."""
         return next((each for each in self._started if each.pid == pid), None)
@@ -184,7 +193,7 @@ class Processes:
         self.present = process
         self.modules.restore(process.modules)
         self.modules.release(process.modules)
-        self._randomness.use(str(process.pid or ""))
+        self.randomness.use(str(process.pid or ""))
 
     def call_in(self, number: int, function: Callable[[], T]) -> T:
         """Call a function while the process of a client is present."""

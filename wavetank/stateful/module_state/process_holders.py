@@ -1,0 +1,89 @@
+"""Reads and writes what the standard library keeps for a whole process."""
+
+from __future__ import annotations
+
+import logging
+import os
+from contextlib import suppress
+from typing import Any
+
+from wavetank.stateful.module_state.holders import ABSENT, Contents, Holder, changed_items
+
+_UNCONFIGURED = logging.NOTSET, True, False, (), ()
+
+
+class EnvironmentHolder(Holder):
+    """``os.environ``."""
+
+    __slots__ = ()
+
+    def read(self) -> Contents:
+        """Return the encoded variables."""
+        return dict(self.target._data)
+
+    def write(self, contents: Any) -> None:
+        """Set them for child processes too."""
+        environment = self.target
+        for key, value in changed_items(environment._data, contents).items():
+            if value is ABSENT:
+                del environment[environment.decodekey(key)]
+            else:
+                environment[environment.decodekey(key)] = environment.decodevalue(value)
+
+    def containers(self) -> tuple[object, ...]:
+        """Return the ``dict`` behind it."""
+        return (self.target._data,)
+
+
+class FolderHolder(Holder):
+    """The working directory."""
+
+    __slots__ = ()
+    has_plain_values = True
+
+    def read(self) -> Contents:
+        """Return its path, unless it has been deleted."""
+        try:
+            return (os.getcwd(),)  # noqa: PTH109
+        except OSError:
+            return ()
+
+    def write(self, contents: Any) -> None:
+        """Change to it, if it still exists."""
+        with suppress(OSError, IndexError):
+            os.chdir(contents[0])
+
+
+class LoggingHolder(Holder):
+    """The configuration of all loggers. What their handlers have recorded is no part of it."""
+
+    __slots__ = ()
+    has_plain_values = True
+
+    def read(self) -> Contents:
+        """Return that of each logger which has any."""
+        known: list[Any] = [logging.root, *logging.root.manager.loggerDict.values()]
+        return {
+            each: (each.level, each.propagate, each.disabled, (*each.handlers,), (*each.filters,))
+            for each in known
+            if type(each) is not logging.PlaceHolder
+            and (each.level or each.handlers or each.filters or each.disabled or not each.propagate)
+        }
+
+    def write(self, contents: Any) -> None:
+        """Configure those that differ."""
+        assert isinstance(self.contents, dict)
+        for logger in self.contents.keys() | contents.keys():
+            wanted = contents.get(logger, _UNCONFIGURED)
+            if wanted != self.contents.get(logger):
+                level, logger.propagate, logger.disabled, handlers, filters = wanted
+                logger.handlers = list(handlers)
+                logger.filters = list(filters)
+                logger.setLevel(level)
+
+    def with_change(self, saved: Any, previous: Any) -> Contents:
+        """Return other contents with the loggers that have changed since the ``previous`` ones."""
+        present = self.contents
+        assert isinstance(present, dict)
+        changed = (e for e in present.keys() | previous.keys() if present.get(e) != previous.get(e))
+        return dict(saved) | {each: present.get(each, _UNCONFIGURED) for each in changed}
