@@ -84,7 +84,9 @@ def test_chosen_durations_are_stored_as_words_and_kept_within_their_ranges(app):
 
 
 @pytest.mark.slow
-def test_every_single_disturbance_is_played_in_every_corner_before_any_pair(app, monkeypatch):
+def test_every_single_disturbance_is_played_in_every_corner_while_pairs_take_turns(
+    app, monkeypatch
+):
     stages, play = [], TimelineSearch._play
 
     def record(search, task, target):
@@ -102,7 +104,7 @@ def test_every_single_disturbance_is_played_in_every_corner_before_any_pair(app,
 
     summary = run_test(Shop, stateful_step_count=20)
     is_single = [stage is SearchStage.SINGLES for stage, _ in stages]
-    assert is_single == sorted(is_single, reverse=True) and not all(is_single)
+    assert is_single[0] and is_single != sorted(is_single, reverse=True)
     assert len({each for stage, each in stages if not each.placement}) == 4 + len(INNER_POINTS)
     assert (
         "complete: all 2 single disturbances in an idle cluster, in all 4 corners of the durations"
@@ -247,7 +249,7 @@ def test_timelines_replace_random_runs_only_under_fair_time(claims_little, is_fa
         user_operations, vary, max_disturbances = ["delete_pod"], (), 1
         fair_time, default_examples = is_fair, 10
 
-    runs = int(run_test(Few, examples=10).split()[2])
+    runs = int(run_test(Few, examples=10, stateful_step_count=10).split()[2])
     assert (runs < 10) == is_fair
 
 

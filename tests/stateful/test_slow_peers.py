@@ -6,7 +6,9 @@ from tests.stateful.apps import brief_counterexample, deployment, run_test
 from tests.stateful.inside_rules.reports import section
 from wavetank import ControlPlaneConfig
 from wavetank.core.traces.trace_file import dump_trace, load_trace
+from wavetank.engine.timelines import SHARES
 from wavetank.search.assumptions.assumptions import Assumptions
+from wavetank.search.timelines.tasks import Part
 from wavetank.stateful import FullMachine, procedure
 
 slow = pytest.mark.slow
@@ -56,7 +58,9 @@ def test_waiting_for_all_pods_passes(resize):
 
 
 @slow
-def test_any_of_the_hosts_may_be_the_slow_one():
+def test_any_of_the_hosts_may_be_the_slow_one(monkeypatch):
+    monkeypatch.setitem(SHARES, Part.DELAYS, 0)  # a delay between the two calls does the same
+
     class Grow(FullMachine):
         control_plane = ControlPlaneConfig(hosts=1)
         start_converged = True

@@ -88,6 +88,8 @@ def failure_thresholds(
 
 
 def _describe_thresholds(client: Client[Any], timeline: Timeline, confirms: bool) -> list[str]:
+    # If the singles and pairs miss this failure, repeating them would confirm nothing.
+    confirms = confirms and failing_timeline_under(client, timeline.assumptions) is not None
     lines = list(_duration_thresholds(client, client.setups.space, timeline, confirms))
     unpacked = evolve(timeline.assumptions, placement="")
     if timeline.assumptions.placement and _failure_under(client, timeline, unpacked) is None:

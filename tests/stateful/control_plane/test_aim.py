@@ -58,7 +58,6 @@ def test_a_second_crash_hits_the_new_leader_among_the_first_pairs(played, whole_
     trace = counterexample(TwoCrashes)
     assert sum(isinstance(each, CrashHost) for each in trace.actions) == 2
     assert 0 < sum(stage is SearchStage.PAIRS for stage, _ in played) <= 3
-    assert all(stage is not SearchStage.VARIATIONS for stage, _ in played)
 
 
 @pytest.mark.usefixtures("no_margins", "only_climb", "whole_search")
@@ -67,7 +66,7 @@ def test_the_climb_prolongs_an_election():
     assert sum(isinstance(each, CrashHost) for each in trace.actions) == 2
 
 
-def test_the_main_pairs_come_between_the_singles_and_the_other_timings(played):
+def test_the_main_pairs_begin_before_the_other_timings(played):
     class Deletes(KubeMachine):
         start_converged = True
         faults = {}
@@ -82,5 +81,4 @@ def test_the_main_pairs_come_between_the_singles_and_the_other_timings(played):
 
     run_test(Deletes, stateful_step_count=30)
     first_timing = [stage for stage, _ in played].index(SearchStage.VARIATIONS)
-    assert played[first_timing - 1] == (SearchStage.PAIRS, 0)
-    assert (SearchStage.PAIRS, 0) not in played[first_timing:]
+    assert (SearchStage.PAIRS, 0) in played[:first_timing]

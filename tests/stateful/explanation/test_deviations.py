@@ -82,8 +82,7 @@ def test_the_printed_line_allows_a_design_change(scaling):
     assert error.name == RANKING
     assert second.startswith(f"the reference check {FULLEST} fails too: ")
     assert searched.startswith("the test went on, and no guarantee failed in ")
-    # Hypothesis does not count a run that it discards towards max_examples.
-    assert int(re.search(r"(\d+) random runs", searched)[1]) >= 3
+    assert int(re.search(r"(\d+) random runs", searched)[1]) >= 2  # only distinct ones count
     assert doubt.startswith("it may still be a bug")
     assert claim == f"{RANKING} checks: A ReplicaSet deletes pods in the upstream scale-down order"
     scaling.skip_invariants = json.loads(line.removeprefix("  skip_invariants = "))

@@ -56,9 +56,7 @@ def add_failure_margins(test: MachineTest, failure: CaseFailure, wanted: setting
             text = failure.timeline.to_json(failure.found.run.model)
             outcome = TimelineOutcome(text, failure.found)
             client = MachineClient(failure.machine, wanted)
-            # If the pairs have missed this failure, repeating them would confirm nothing.
-            confirms = test.options.margins and client.totals.timelines is None
-            lines = failure_thresholds(client, outcome, confirms=confirms)
+            lines = failure_thresholds(client, outcome, confirms=test.options.margins)
             add_section(shrunk.error, "Margin", lines)
     finally:  # the assumptions belong to the failure, even if the margins are interrupted
         add_assumed(test, shrunk)

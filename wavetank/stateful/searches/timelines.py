@@ -46,6 +46,9 @@ def failure_in_timelines(
     if not has_timelines(test):
         return None
     failure = _failure_of(test, _search(test.new_template(), wanted, engine))
+    is_flaky = failure is not None and any(each.timeline is None for each in failure.runs)
+    if is_flaky and not test.uses.has_wrong_start:  # no other set-up would repeat it either
+        return failure
     # Keep a failure that the wider set-up has too, since its search might not get that far.
     while test.cluster.widen():
         test.reset_totals()
