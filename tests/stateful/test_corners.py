@@ -84,9 +84,7 @@ def test_chosen_durations_are_stored_as_words_and_kept_within_their_ranges(app):
 
 
 @pytest.mark.slow
-def test_every_single_disturbance_is_played_in_every_corner_while_pairs_take_turns(
-    app, monkeypatch
-):
+def test_every_single_disturbance_is_played_in_every_corner_beside_the_pairs(app, monkeypatch):
     stages, play = [], TimelineSearch._play
 
     def record(search, task, target):
@@ -247,10 +245,10 @@ def test_an_instance_in_a_given_test_leaves_the_draws_to_that_test(claims_little
 def test_timelines_replace_random_runs_only_under_fair_time(claims_little, is_fair):
     class Few(claims_little):
         user_operations, vary, max_disturbances = ["delete_pod"], (), 1
-        fair_time, default_examples = is_fair, 10
+        fair_time, default_examples = is_fair, 12
 
-    runs = int(run_test(Few, examples=10, stateful_step_count=10).split()[2])
-    assert (runs < 10) == is_fair
+    runs = int(run_test(Few, examples=12, stateful_step_count=10).split()[2])
+    assert (runs < 12) == is_fair
 
 
 @pytest.mark.slow

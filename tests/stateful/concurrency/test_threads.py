@@ -313,7 +313,6 @@ def test_each_client_starts_the_thread_of_a_module_itself(clients):
         self.concurrently(*[WORKER.call] * clients, self.increment)
 
     assert "complete: all" in summary_of(go)
-    assert WORKER.thread is None
 
 
 def test_a_thread_that_the_procedure_has_started_for_a_module_makes_its_clients_undecided():

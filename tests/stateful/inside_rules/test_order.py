@@ -225,7 +225,7 @@ def test_injections_precede_other_corners_and_the_total_only_grows(app, only_key
         run_test(Grow)
     played = [int(each.split()[0]) for each in shown if "of the budget" in each]
     assert played == sorted(played)
-    assert briefly(shown)[-1] == f"{played[-1]} runs"
+    assert briefly(shown)[-1] == f"{played[-1]} runs, 100% of the budget"
     assert "of the budget; random runs" in shown[-1]
     text = "\n".join(shown)
     assert text.index("; inside rules") < text.index("; single events (")

@@ -12,6 +12,7 @@ from wavetank.engine.setups import Setups
 from wavetank.engine.slices import Reduction
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
 from wavetank.stateful.execution.determinism import DeterminismCheck
+from wavetank.stateful.execution.script_replay import repeat_script
 from wavetank.stateful.execution.scripts import MachineFailure
 from wavetank.stateful.options.machine_options import MachineOptions
 from wavetank.stateful.options.machine_setup import MachineSetup
@@ -67,6 +68,8 @@ class ClusterUnderTest:
         """Allow for all that the runs have used. Return whether that has changed the set-up."""
         if not self.uses.new:
             return False
+        if not self.uses.has_wrong_start:  # the new set-up's runs cannot be compared with these
+            self.determinism.repeat_first_run(repeat_script)
         self.allow(self.uses.allowed | self.uses.seen)
         return True
 

@@ -15,13 +15,12 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from hypothesis.errors import FailedHealthCheck
 
-from wavetank.core.errors import BadInput
 from wavetank.core.secrets.secret_texts import hide_in_message
 from wavetank.model.interface import Action
 from wavetank.stateful.calls.rule_log import RuleLog
 from wavetank.stateful.execution.scripts import MachineFailure, MachineScript, RuleInvocation
 from wavetank.stateful.execution.step_runners import UncachedStepRunner
-from wavetank.stateful.pass_warnings import Undecided
+from wavetank.stateful.pass_warnings import NothingTested, Undecided
 from wavetank.stateful.user_code.call_sites import method_of
 
 if TYPE_CHECKING:
@@ -39,7 +38,7 @@ MAX_HISTORIES = 100_000
 """Bounds the memory. The first runs are those that the later ones repeat."""
 
 
-class CallNotRepeated(BadInput, FailedHealthCheck):
+class CallNotRepeated(NothingTested, FailedHealthCheck):
     """Hypothesis reports a health check at once. It would repeat any other error, in vain."""
 
 

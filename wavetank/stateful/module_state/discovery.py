@@ -10,7 +10,7 @@ from _thread import LockType, RLock
 from collections import OrderedDict, deque
 from collections.abc import Callable, Container, Iterable
 from concurrent.futures import ThreadPoolExecutor
-from functools import cache, partial
+from functools import partial
 from io import IOBase
 from itertools import count
 from queue import SimpleQueue
@@ -50,7 +50,12 @@ from wavetank.stateful.module_state.native_holders import (
     RandomHolder,
     SimpleQueueHolder,
 )
-from wavetank.stateful.module_state.references import TOOLS, module_of_class, package_of_class
+from wavetank.stateful.module_state.references import (
+    TOOLS,
+    by_class,
+    module_of_class,
+    package_of_class,
+)
 from wavetank.stateful.user_code.call_sites import is_users_file
 
 _PLAIN_MODULES = frozenset(
@@ -119,7 +124,7 @@ def known_holder(kind: type[Holder], target: object) -> Holder | None:
     return _holders.get((id(target), kind))
 
 
-@cache
+@by_class
 def _holder_kinds(cls: type) -> tuple[type[Holder], ...]:
     """Return what holds the state of an instance. There is nothing for an opaque one."""
     kinds = [kind for base, kind in _BUILT_IN_HOLDERS.items() if issubclass(cls, base)][:1]
@@ -143,7 +148,7 @@ def _is_plain(cls: type) -> bool:
     return not cls.__flags__ & _IMMUTABLE_TYPE
 
 
-@cache
+@by_class
 def is_users_class(cls: type) -> bool:
     """Return whether a class is defined in the user's files."""
     module = sys.modules.get(module_of_class(cls))
@@ -151,7 +156,7 @@ def is_users_class(cls: type) -> bool:
     return isinstance(file, str) and is_users_file(file)
 
 
-@cache
+@by_class
 def _may_lead_to_state(cls: type) -> bool:
     leading = (*_WRAPPERS, type, FunctionType, threading.local, threading.Thread)
     return bool(_holder_kinds(cls)) or issubclass(cls, leading)

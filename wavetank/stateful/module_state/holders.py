@@ -6,7 +6,6 @@ import gc
 from collections import OrderedDict, deque
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
-from functools import cache
 from operator import is_
 from types import MemberDescriptorType, ModuleType
 from typing import Any, ClassVar, TypeAlias
@@ -182,7 +181,6 @@ class AttributeHolder(Holder):
         return self.target, self._dict()
 
 
-@cache
 def _slots_of(cls: type) -> list[Any]:
     namespaces = (vars(each) for each in cls.__mro__ if "__slots__" in vars(each))
     return [e for each in namespaces for e in each.values() if type(e) is MemberDescriptorType]

@@ -12,6 +12,7 @@ import sys
 from collections.abc import Iterable, Iterator
 from pathlib import PurePath
 from types import ModuleType
+from typing import Any
 
 from wavetank.stateful.module_state.discovery import Discovery, Found, Variable, holder_of
 from wavetank.stateful.module_state.holders import (
@@ -128,7 +129,7 @@ class Packages:
         """Search the modules whose import has ended since the last call."""
         new: dict[Package, list[str]] = {}
         for name in sorted(sys.modules.keys() - self._modules.keys() - set(left_out)):
-            module = sys.modules.get(name)
+            module: Any = sys.modules.get(name)
             if not _is_being_imported(module):
                 self._modules[name] = module
                 if issubclass(type(module), ModuleType) and (package := self._add(name, module)):

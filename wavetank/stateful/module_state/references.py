@@ -9,12 +9,14 @@ import socket
 import sys
 from _thread import LockType
 from collections.abc import Callable, Iterable, Iterator
-from functools import cache
 from threading import Thread
 from types import CodeType, FrameType, FunctionType, ModuleType, TracebackType
-from typing import Any
+from typing import Any, TypeVar
+from weakref import finalize
 
 from wavetank.core.interception.connections import BufferedConnection
+
+T = TypeVar("T")
 
 MAX_FOLLOWED = 20_000
 """Most objects that one search looks at."""
@@ -26,6 +28,19 @@ _LEAD_EVERYWHERE = (
     *(ModuleType, type, FunctionType, CodeType, FrameType, TracebackType),
     *(logging.Logger, logging.Handler),
 )
+
+
+def by_class(function: Callable[[type], T]) -> Callable[[type], T]:
+    """Cache a function of a class. A class can be freed, and its metaclass may redefine ``==``."""
+    results: dict[int, T] = {}
+
+    def cached(cls: type) -> T:
+        if id(cls) not in results:
+            results[id(cls)] = function(cls)
+            finalize(cls, results.pop, id(cls)).atexit = False
+        return results[id(cls)]
+
+    return cached
 
 
 def package_of_class(cls: type) -> str:
@@ -42,7 +57,7 @@ def module_of_class(cls: type) -> str:
     return module if type(module) is str else ""
 
 
-@cache
+@by_class
 def _is_followed(cls: type) -> bool:
     is_tool = any(package_of_class(each) in TOOLS for each in cls.__mro__)
     return not is_tool and not issubclass(cls, _LEAD_EVERYWHERE)

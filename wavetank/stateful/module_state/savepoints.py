@@ -145,7 +145,7 @@ class ModuleState:
     def _changes(self, look: Look) -> list[Change]:
         is_thorough = look is not Look.QUICK or self.is_new
         self._first_looks -= 1
-        changes = []
+        changes: list[Change] = []
         for package in (*(PACKAGES if look is Look.DORMANT_TOO else self._active), self.added):
             is_small = package.is_users and package.size <= MAX_SMALL_PACKAGE
             changes += package.changes(is_thorough=is_thorough or is_small)

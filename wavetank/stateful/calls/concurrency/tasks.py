@@ -10,7 +10,7 @@ from contextvars import Context, ContextVar, copy_context
 from enum import Enum
 from functools import partial
 from types import AsyncGeneratorType, FrameType, GeneratorType
-from typing import Any
+from typing import Any, NoReturn
 
 from attrs import define
 
@@ -321,7 +321,7 @@ class Task:
         self.on_halt()
         scheduler.switch()
 
-    def unwind(self, caller: FrameType) -> None:
+    def unwind(self, caller: FrameType) -> NoReturn:
         """Raise what ends it, whatever its handlers catch."""
         __tracebackhide__ = True
         self._unwind = self._unwind or Unwind(None, self.runner)
