@@ -142,7 +142,7 @@ def test_last_old_pod_can_still_exit_before_its_replacement_is_an_endpoint(tmp_p
     path = write(tmp_path, app(replicas=1, sleep=0))
     machine = release_machine(path, requests_succeed("web", allow_partial=True), config=None)
     with pytest.raises(AssertionError, match="which has stopped"):
-        run(machine, max_examples=12)  # enough to reach the order with a late EndpointSlice
+        run(machine, max_examples=24)  # enough to reach the order with a late EndpointSlice
 
 
 @pytest.mark.slow

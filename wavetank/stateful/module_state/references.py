@@ -97,6 +97,8 @@ def _is_resource(value: Any) -> bool:
         return bool(value.is_alive())
     if issubclass(cls, socket.socket):
         return bool(value.fileno() >= 0)
+    if issubclass(cls, asyncio.Future):
+        return bool(value.get_loop().is_running())
     if issubclass(cls, asyncio.BaseEventLoop):
         return bool(value.is_running())
     return value.locked() if cls is LockType else issubclass(cls, BufferedConnection)

@@ -86,6 +86,7 @@ class Runtime(ExitStack):
         self._real_thread = real_thread_id()
         self._connections: list[ClientEnd] = []
         self._coroutines: dict[asyncio.Task[Any], Origin] = {}
+        self._late_tasks: list[asyncio.Task[Any]] = []
         self._pools = ThreadPools(self, processes.owner_of_pool)
         self._thread_count = 0
         self._patched: set[object] = set()
@@ -226,6 +227,8 @@ class Runtime(ExitStack):
             self._work_for_caller()
             self._coroutines[task] = self.origin(sys._getframe(1))
             self._asyncio_tasks.add(task, sys._getframe(1))
+        elif real_thread_id() == self._real_thread:  # asyncio would report it once it is freed
+            self._late_tasks.append(task)
 
     def _work_for_caller(self) -> None:
         """The event loop of a library's thread runs the coroutines of several clients."""
@@ -383,8 +386,9 @@ class Runtime(ExitStack):
         self._pools.forget_workers()
         for connection in self._connections:
             connection.end()
-        for coroutine in self._coroutines:
+        for coroutine in (*self._coroutines, *self._late_tasks):
             if isinstance(loop := coroutine.get_loop(), DeterministicEventLoop):
                 loop.abandon()
         self._connections.clear()
         self._coroutines.clear()
+        self._late_tasks.clear()
