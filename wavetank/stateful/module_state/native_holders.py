@@ -248,3 +248,6 @@ class PoolHolder(Holder):
     def containers(self) -> tuple[object, ...]:
         """It has no contents to compare."""
         return ()
+
+
+TWINNED = (LockHolder, PoolHolder)

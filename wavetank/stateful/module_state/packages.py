@@ -36,6 +36,7 @@ class Package:
     """A library, a package of the user's, or one of the user's files of tests.
 
     - ``found``: the holders that its ``modules`` lead to.
+    - ``busy``: those of them that every look compares.
     - ``has_made_calls``: its code has called the cluster, in any test.
     - ``size``: the number of references that a thorough look compares.
     """
@@ -47,7 +48,7 @@ class Package:
         self.found: Found = {}
         self.has_made_calls = False
         self.size = 0
-        self._busy: list[Holder] = []
+        self.busy: list[Holder] = []
         self._containers: list[object] | None = None
         self._referents: tuple[object, ...] = ()
         self._addresses = b""
@@ -59,10 +60,10 @@ class Package:
     def changes(self, *, is_thorough: bool) -> list[Change]:
         """Return what has changed since the last call, or only among the busy holders."""
         is_stale = self._containers is None or (is_thorough and self._has_other_referents())
-        holders = self.found if is_stale else self._busy
+        holders = self.found if is_stale else self.busy
         changes = [(each, old) for each in holders if (old := each.update()) is not None]
         if is_stale:
-            self._busy = [each for each in self.found if each.is_busy]
+            self.busy = [each for each in self.found if each.is_busy]
             quiet = (each for each in self.found if not each.is_busy)
             self._containers = [container for each in quiet for container in each.containers()]
             self._has_other_referents()

@@ -22,6 +22,7 @@ from wavetank.stateful.module_state.discovery import Discovery, Found, Variable,
 from wavetank.stateful.module_state.holders import Contents, Holder, VariableHolder, changed_items
 from wavetank.stateful.module_state.imports import Imports
 from wavetank.stateful.module_state.kept import Kept
+from wavetank.stateful.module_state.native_holders import TWINNED
 from wavetank.stateful.module_state.packages import PACKAGES, Change, Package, is_test_file
 from wavetank.stateful.module_state.references import holds_simulated_task
 from wavetank.stateful.user_code.call_sites import is_users_file
@@ -54,12 +55,16 @@ class Savepoint:
 class ModuleState:
     """The modules during one test. ``found`` has the holders that are restored.
 
-    ``added`` has those for objects that the present run has put into modules.
+    - ``identities``: those of their objects.
+    - ``twinned``: the locks and pools among them.
+    - ``added``: the holders of objects that the present run has put into modules.
     """
 
     def __init__(self) -> None:
         PACKAGES.refresh()
         self.found: Found = {}
+        self.identities: set[int] = set()
+        self.twinned: set[Holder] = set()
         self.added = Package("", is_users=True)
         self.kept = Kept()
         self._active: list[Package] = []
@@ -84,9 +89,16 @@ class ModuleState:
         if package not in self._active:
             self._active.append(package)
             self._first_looks = FIRST_LOOKS
-        self.found = (
-            package.found | self.found if not package.is_users else self.found | package.found
-        )
+        for holder, variable in package.found.items():
+            if package.is_users or holder not in self.found:
+                self.found[holder] = variable
+            self.identities.add(id(holder.target))
+            if type(holder) in TWINNED:
+                self.twinned.add(holder)
+
+    def busy_holders(self) -> Iterator[Holder]:
+        """Yield those that are restored, and have changed at some time."""
+        return (each for package in self._active for each in package.busy)
 
     def note_files(self, files: Iterable[str]) -> None:
         """Restore from now on the packages with these files, which define or make calls."""

@@ -37,9 +37,10 @@ class AddedObjects:
         self._threads: set[int] = set()
         found = _Without(state.found)
         discovery = state.discovery(found, enters=self._enters)
-        for holder, variable in state.found.items():
-            if not holder.is_busy or holder.has_plain_values:
+        for holder in state.busy_holders():
+            if holder.has_plain_values:
                 continue
+            variable = state.found[holder]
             if variable.unit is None or self._enters(variable.unit, variable):
                 discovery.search_members(holder, variable)
         self.found: Found = dict(found)
@@ -92,7 +93,7 @@ class Sharing:
     ) -> None:
         self._state = state
         self.added = AddedObjects(state)
-        older = {id(each.target) for each in state.found}
+        older = state.identities
         given = [*attributes, *(value for each in functions for value in _arguments_of(each))]
         given += (e for each in frames[own_frames:] for e in _locals_of(each) if _is_tests_own(e))
         created = (value for each in frames[:own_frames] for value in _locals_of(each))

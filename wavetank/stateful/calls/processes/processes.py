@@ -13,7 +13,7 @@ from attrs import define, field
 from wavetank.core.interception.randomness import Randomness
 from wavetank.stateful.module_state.discovery import Variable
 from wavetank.stateful.module_state.holders import Holder, VariableHolder, changed_items
-from wavetank.stateful.module_state.native_holders import LockHolder, PoolHolder
+from wavetank.stateful.module_state.native_holders import TWINNED, LockHolder, PoolHolder
 from wavetank.stateful.module_state.savepoints import Look, ModuleState, Savepoint, forget_tasks
 from wavetank.stateful.module_state.sharing import Sharing
 
@@ -88,7 +88,7 @@ class Processes:
         self._ended_modules: list[Savepoint] = []
         self._environment: dict[object, object] = {}
         self._changers: dict[Holder, int] = {}
-        self._locks: dict[int, tuple[Holder, Variable]] = {}
+        self._locks: dict[int, Any] = {}
 
     # The procedure.
 
@@ -139,9 +139,8 @@ class Processes:
         self._fork = self.modules.save(self._sharing)
         self._changers.clear()
         self._environment = dict(getattr(os.environ, "_data", {}))
-        found = (*self.modules.found.items(), *self.modules.added.found.items())
-        twinned = (each for each in found if type(each[0]) in (LockHolder, PoolHolder))
-        self._locks = {id(holder.target): (holder, variable) for holder, variable in twinned}
+        added = (each for each in self.modules.added.found if type(each) in TWINNED)
+        self._locks = {id(each.target): each for each in (*self.modules.twinned, *added)}
         self.stale_variables += (e for e in self._sharing.added.threads() if e.is_users)
 
     def start(self, number: int) -> Process:
@@ -226,23 +225,24 @@ class Processes:
     def own_lock(self, lock: T) -> T:
         """Return the lock that the present process has in the place of this one."""
         found = self._locks.get(id(lock))
-        if found is None or not self.present.number or found[0] in self._fork.shared:
+        if found is None or not self.present.number or found in self._fork.shared:
             return lock
         if id(lock) not in self.present.twins:
-            self.present.twins[id(lock)] = found[0].new_twin()  # type: ignore[attr-defined]
+            self.present.twins[id(lock)] = found.new_twin()
         twin: T = self.present.twins[id(lock)]
         return twin
 
     def variable_of_shared_lock(self, lock: object) -> Variable | None:
         """Return the user's variable that leads to a lock which the clients share."""
         found = self._locks.get(id(lock))
-        return found[1] if found and found[1].is_users else None
+        variable = found and self.modules.variable_of(found)
+        return variable if variable and variable.is_users else None
 
     def owner_of_pool(self, pool: object) -> Process | None:
         """Return the process that has its own twin of a pool in a module, if there is one."""
         if self.present.number:
             found = self._locks.get(id(pool))
-            return self.present if found and found[0] not in self._fork.shared else None
+            return self.present if found and found not in self._fork.shared else None
         return self.procedure if self.modules.has(PoolHolder, pool) else None
 
     def is_modules_lock(self, lock: object) -> bool:
