@@ -8,11 +8,9 @@ through their scheduler. ``injector.py`` decides what happens to those calls.
 from __future__ import annotations
 
 import sys
-import warnings
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, nullcontext
-from contextvars import copy_context
 from functools import partial
 from inspect import unwrap
 from math import ceil
@@ -22,7 +20,6 @@ from typing import TYPE_CHECKING, Any, NamedTuple, NoReturn, TypeVar
 from attrs import evolve
 
 from wavetank.core.errors import BadInput
-from wavetank.core.interrupts.deadlines import ExternalTimeout
 from wavetank.core.interrupts.ending import ending_on_interrupt
 from wavetank.core.traces.disturbances import is_disturbance
 from wavetank.core.traces.places import (
@@ -35,28 +32,26 @@ from wavetank.core.traces.places import (
 )
 from wavetank.stateful.calls.call_records import NOTHING_TO_CHANGE, CallRecord
 from wavetank.stateful.calls.concurrency.call_texts import describe_request
-from wavetank.stateful.calls.concurrency.finalizers import finalize_young_objects
 from wavetank.stateful.calls.concurrency.runtime import Runtime
 from wavetank.stateful.calls.concurrency.scheduler import ClientOptions, Scheduler
 from wavetank.stateful.calls.concurrency.tasks import TaskKind
 from wavetank.stateful.calls.endless_loops import LoopDetector
 from wavetank.stateful.calls.foreign_clocks import ForeignClockGuard
 from wavetank.stateful.calls.injector import Injector
-from wavetank.stateful.calls.processes.asserted_variables import describe_asserted_variable
-from wavetank.stateful.calls.processes.exit_handlers import run_exit_handlers
-from wavetank.stateful.calls.processes.killed_code import Halting, KilledCode
-from wavetank.stateful.calls.processes.processes import Processes
+from wavetank.stateful.calls.processes.killed_code import Halting
+from wavetank.stateful.calls.processes.procedure import ProcedureProcess
 from wavetank.stateful.calls.rule_errors import RuleErrors
 from wavetank.stateful.calls.rule_log import RuleLog
-from wavetank.stateful.calls.unwinding import Unwind, failure_of_exit, is_exit_expected
+from wavetank.stateful.calls.unwinding import (
+    INTERRUPTS,
+    Stopper,
+    Unwind,
+    failure_of_exit,
+    is_exit_expected,
+)
 from wavetank.stateful.calls.user_clock import clock_of
-from wavetank.stateful.module_state.fresh_runs import running_procedure
-from wavetank.stateful.module_state.savepoints import files_of_class
-from wavetank.stateful.module_state.sharing import sharing_of_test
 from wavetank.stateful.options.rule_options import RuleOptions
 from wavetank.stateful.pass_warnings import Unreached, is_plain_test, note_gap
-from wavetank.stateful.runtime.callers import NotSimulated, users_line
-from wavetank.stateful.runtime.repeatable import repeatable_randomness
 from wavetank.stateful.runtime.run_status import RunPhase
 from wavetank.stateful.user_code.call_sites import (
     STATE_READ,
@@ -67,7 +62,7 @@ from wavetank.stateful.user_code.call_sites import (
     method_of,
     site_of,
 )
-from wavetank.stateful.user_code.snapshots import copy_containers, restore_point
+from wavetank.stateful.user_code.snapshots import copy_containers
 from wavetank.stateful.user_code.user_source import place_of
 
 if TYPE_CHECKING:
@@ -80,8 +75,6 @@ CALLS_USERS_FUNCTIONS = True
 
 LOCK_CALL = "Lock.acquire"
 """Stands for a call where a task takes a second lock."""
-
-_INTERRUPTS = (KeyboardInterrupt, ExternalTimeout)
 
 
 class PresentCall(NamedTuple):
@@ -106,8 +99,8 @@ class RuleRun:
     """Runs a ``rule``, and records what happens in ``log``. Its ``injector`` follows the ``plan``.
 
     ``began`` is the clock when it was called, and ``call`` is the call that it is making.
-    A procedure ``has_process`` from its call until its tasks have ended. It ``is_killed`` from a
-    kill until then. ``halting`` surrounds each function through which a kill could reach its code.
+    A procedure has a ``process``. ``halting`` surrounds each function through which the exception
+    of a kill could reach its code.
     """
 
     def __init__(
@@ -119,8 +112,9 @@ class RuleRun:
     ) -> None:
         self._execution = execution
         self._rule = rule
-        self._name = rule.__name__
+        self.name = rule.__name__
         self._code = getattr(unwrap(rule), "__code__", None)
+        self.file: str = self._code.co_filename if self._code else ""
         self._options = options
         self._running = execution.running
         self.began = execution.time.clock
@@ -128,21 +122,14 @@ class RuleRun:
         self.call: PresentCall | None = None
         self._calls_by_name: Counter[str] = Counter()
         self._loops = LoopDetector(options)
-        self._unwind: Unwind | None = None
-        self._runner: FrameType
-        self._forced_exit = ExitStack()
+        self.stopper = Stopper()
         self._unshown_contents: list[tuple[CallRecord, str]] = []
         self._foreign_clocks = ForeignClockGuard(execution.time, self.stop)
         self.log = RuleLog()
         self.injector = Injector(execution, self, options, plan)
         self._errors = RuleErrors(execution, rule, self.log)
-        self.runtime: Runtime | None = None
-        self.killed_code = KilledCode()
+        self.process: ProcedureProcess | None = None
         self.halting = Halting(self._halt_if_killed)
-        self.is_killed = False
-        self.clients_call: CallRecord
-        self.clients: Scheduler | None = None
-        self.has_process = False
 
     # The rule.
 
@@ -157,49 +144,43 @@ class RuleRun:
         execution = self._execution
         self.injector.begin_listing()
         is_procedure = self._options.is_procedure
-        earlier = len(execution.calls.procedures)  # each of them has had other random values
         if is_procedure:
-            execution.calls.note_procedure(self._name, self.log)
+            execution.calls.note_procedure(self.name, self.log)
         watcher = execution.setup.watcher
         slice_limits = nullcontext() if watcher is None else watcher.despite_handlers()
         try:
             with execution.running_rule(self), clock_of(execution), ExitStack() as patches:
                 patches.enter_context(slice_limits)
                 if is_procedure:
-                    self._start_runtime(patches, earlier)
+                    self._start_process(patches)
                 result = self._run_to_end(function, arguments)
         except BaseException as error:
             if self._errors.is_own(error):
                 self._handle_own_error(error)
             raise
         self.log.seconds = execution.time.clock - self.began
-        if is_procedure and self._name in vars(type(execution.machine)):  # else it is inherited
+        if is_procedure and self.name in vars(type(execution.machine)):  # else it is inherited
             self._note_effect()
         self.log.place_list = self.injector.place_list
         return result
 
-    def _start_runtime(self, stack: ExitStack, seed: int) -> None:
-        machine = self._execution.machine
-        modules = stack.enter_context(running_procedure())
-        modules.note_files(files_of_class(type(machine)))
-        processes = Processes(modules, stack.enter_context(repeatable_randomness(seed)))
-        stack.enter_context(self._foreign_clocks)
-        self.runtime = Runtime(self._execution, self, processes)
-        stack.enter_context(self.runtime)
-        machine._wavetank_start_servers(self.runtime)
+    def _start_process(self, patches: ExitStack) -> None:
+        process = ProcedureProcess(self._execution, self, self.stopper, patches)
+        patches.enter_context(self._foreign_clocks)
+        self.process = process
+        process.start_runtime(patches)
         if self._options.restart_after is not None:
-            self.runtime.prepare_kills()
-        stack.callback(self._unwind_killed_code, self.runtime)
+            process.runtime.prepare_kills()
 
     def _note_effect(self) -> None:
         """A procedure that gives up at its first check is safe, but that shows nothing."""
         steps = len(self._execution.run.actions) - self._first_step
         has_acted = steps > len(self.log.injected) or bool(self.log.clients)
         gap = Unreached(
-            f"the procedure {self._name} always returned before it changed anything or waited "
+            f"the procedure {self.name} always returned before it changed anything or waited "
             f"({place_of(self._rule)}); check its conditions, or make it a @rule"
         )
-        note_gap(self._execution.gaps, f"procedure {self._name}", "" if has_acted else gap)
+        note_gap(self._execution.gaps, f"procedure {self.name}", "" if has_acted else gap)
 
     def _run_to_end(self, function: Callable[..., T], arguments: dict[str, Any]) -> T | None:
         __tracebackhide__ = True
@@ -207,23 +188,23 @@ class RuleRun:
         if self.injector.plans_kill:  # a Bundle's values outlive the process, as attributes do
             unchanged = copy_containers(arguments, self._execution.arguments.bundles.results())
         try:
-            with self._forced_exit:
+            with self.stopper.forced_exit:
                 result = self._call_function(function, arguments)
-            if self._unwind is None:  # it may have caught the exception
+            if not self.is_stopped:  # it may have caught the exception
                 self.check_deadline()
                 return result
         except BaseException as raised:
-            if self._unwind is None or isinstance(raised, _INTERRUPTS):
+            if not self.is_stopped or isinstance(raised, INTERRUPTS):
                 raise
-        unwind = self._unwind
-        self._unwind = None
-        self._warn_of_handler(unwind)
+        unwind = self.stopper.take()
+        self.warn_of_handler(unwind)
         if (error := unwind.error) is not None:
             raise error.with_traceback(error.__traceback__ or unwind.origin or unwind.__traceback__)
         self._wait_for_restart()
         return self._run_to_end(function, unchanged)
 
-    def _warn_of_handler(self, unwind: Unwind) -> None:
+    def warn_of_handler(self, unwind: Unwind) -> None:
+        """Warn if only force could end the code."""
         if unwind.retried_line is not None:
             self.warn(
                 "handler",
@@ -233,18 +214,12 @@ class RuleRun:
 
     def _call_function(self, function: Callable[..., T], arguments: dict[str, Any]) -> T | None:
         __tracebackhide__ = True
-        self._runner = sys._getframe()
+        self.stopper.begin(sys._getframe())
         try:
-            if self.runtime is None:
+            if self.process is None:
                 return function(**arguments)
-            main = partial(self._call_main, self.runtime, function, arguments)
-            with self._as_process(self.runtime):
-                if not self._may_be_killed:
-                    return copy_context().run(main)
-                with self._execution.kubectl.for_other_client():
-                    result = self.killed_code.call_haltable(main)
-                self.raise_if_stopped()
-                return result
+            will_be_killed = self.injector.plans_kill and self._options.restart_after is not None
+            return self.process.call(partial(function, **arguments), will_be_killed=will_be_killed)
         except SystemExit as request:
             if not self._options.is_procedure:
                 raise
@@ -254,103 +229,6 @@ class RuleRun:
             if request.code not in (None, 0):
                 raise failure_of_exit(request, is_plain_test=is_plain) from None
             return None
-
-    @property
-    def _may_be_killed(self) -> bool:
-        return self.injector.plans_kill and self._options.restart_after is not None
-
-    def _call_main(
-        self, runtime: Runtime, function: Callable[..., T], arguments: dict[str, Any]
-    ) -> T:
-        __tracebackhide__ = True
-        self._runner = sys._getframe()
-        try:
-            result = function(**arguments)
-        except SystemExit:
-            self._exit(runtime)
-            raise
-        self._exit(runtime)
-        return result
-
-    def _exit(self, runtime: Runtime) -> None:
-        __tracebackhide__ = True
-        if self._unwind is None and self.clients is None:
-            run_exit_handlers(runtime.processes.procedure)
-        elif self._unwind is None and self.clients is not None:
-            self.clients.exit_process(runtime.processes.procedure)
-
-    @contextmanager
-    def _as_process(self, runtime: Runtime) -> Iterator[None]:
-        """End a procedure's threads with the block. A failure that a library hid comes first."""
-        __tracebackhide__ = True
-        machine = self._execution.machine
-        surviving = partial(sharing_of_test, runtime.processes.modules, machine, (), None)
-        runtime.processes.begin(surviving if self._may_be_killed else None)
-        self.has_process = True
-        try:
-            yield
-        finally:
-            hidden = runtime.hidden_failure()
-            self._end_process(runtime)
-            if not self.killed_code.halted:
-                self._run_finalizers(runtime, has_garbage=bool(self.log.library_work))
-            if hidden is not None and not isinstance(sys.exception(), _INTERRUPTS):
-                self.stop(hidden)
-
-    def _end_process(self, runtime: Runtime) -> None:
-        __tracebackhide__ = True
-        try:
-            if self.clients is not None:
-                self.clients.close()
-        finally:
-            self.has_process = False
-            self.clients = None
-            if self.is_killed:
-                runtime.release_locks_of(self)
-            runtime.processes.end(is_killed=self.is_killed, has_had_tasks=runtime.has_had_tasks)
-            runtime.end_process()
-            self.is_killed = False
-        if self._code is not None and runtime.processes.changed:
-            problem = describe_asserted_variable(runtime.processes.changed, self._code.co_filename)
-            if problem:
-                self.warn("variable", problem)
-
-    def _unwind_killed_code(self, runtime: Runtime) -> None:
-        """Let it end at last. Undo what its ``finally`` blocks store, and refuse their calls."""
-        if not self.killed_code.halted:
-            return
-        with warnings.catch_warnings(action="ignore"), ExitStack() as stack:
-            stack.callback(self._run_finalizers, runtime, has_garbage=True)
-            stack.callback(runtime.end_process)
-            stack.callback(restore_point(self._execution.machine))
-            stack.enter_context(runtime.processes.without_effect())
-            stack.enter_context(self._execution.kubectl.for_other_client())
-            while self.killed_code.halted:
-                stack.callback(self._unwind_halted, self.killed_code.halted.pop())
-
-    def _unwind_halted(self, resume: Callable[[], object]) -> None:
-        outer = self._unwind
-        unwind = self._unwind = Unwind(None, self._runner)
-        try:
-            with self._forced_exit:
-                resume()
-        except BaseException as error:
-            if isinstance(error, _INTERRUPTS):
-                raise
-        finally:
-            self._unwind = outer
-        self._warn_of_handler(unwind)
-
-    def _run_finalizers(self, runtime: Runtime, *, has_garbage: bool) -> None:
-        """Run those of the ended process now, while every call and wait is refused."""
-        unwind = self._unwind
-        self._unwind = Unwind(None, self._runner)
-        try:
-            runtime.processes.drop_ended()
-            if has_garbage:
-                finalize_young_objects()
-        finally:
-            self._unwind = unwind
 
     def _wait_for_restart(self) -> None:
         execution = self._execution
@@ -369,30 +247,26 @@ class RuleRun:
         """End the process of the running client or else of the procedure, which then runs again."""
         __tracebackhide__ = True
         if self.clients is not None and (seconds := self.client_restart) is not None:
-            self.clients.kill_client(seconds)
-        self.is_killed = True
+            self.clients.lifetimes.kill_client(seconds)
+        assert self.process is not None
+        self.process.note_kill()
         self.stop(None)
 
     def _halt_if_killed(self) -> None:
         __tracebackhide__ = True
-        task = self.clients.running if self.clients else None
-        if task is None and self.is_killed:
-            self.killed_code.halt_procedure()
-        elif task and task.kind is not TaskKind.CONNECTION and (task.is_killed or self.is_killed):
-            task.halt()
+        if self.process is not None:
+            self.process.halt_if_killed()
 
     def stop(self, error: BaseException | None) -> NoReturn:
         """End the rule with an error that it cannot catch, or kill it."""
         __tracebackhide__ = True
-        self._unwind = Unwind(error, self._runner)
-        raise self._unwind
+        self.stopper.stop(error)
 
     def _continue_unwinding(self, caller: FrameType) -> None:
         __tracebackhide__ = True
         if (clients := self.running_clients) is not None:
             clients.refuse_if_abandoned(caller)
-        if self._unwind is not None:
-            self._unwind.raise_again(caller, self._forced_exit)
+        self.stopper.refuse_if_stopped(caller)
 
     @property
     def present_call(self) -> CallRecord | None:
@@ -407,18 +281,12 @@ class RuleRun:
     @property
     def is_stopped(self) -> bool:
         """Whether :meth:`stop` is ending the rule."""
-        return self._unwind is not None
-
-    def raise_if_stopped(self) -> None:
-        """Go on ending the rule, although a client has caught the exception."""
-        __tracebackhide__ = True
-        if self._unwind is not None:
-            raise self._unwind
+        return self.stopper.is_stopped
 
     def warn(self, key: str, problem: str) -> None:
         """Give a pass a warning, and a failure a line."""
-        text = self.log.warnings.setdefault(key, f"{self._name} {problem}")
-        self._execution.gaps[f"{key} in {self._name}"] = text
+        text = self.log.warnings.setdefault(key, f"{self.name} {problem}")
+        self._execution.gaps[f"{key} in {self.name}"] = text
 
     # What a procedure does between its calls.
 
@@ -447,7 +315,7 @@ class RuleRun:
         __tracebackhide__ = True
         if self._options.is_procedure and self.is_in_own_code:
             self._continue_unwinding(caller)
-            if problem := self._loops.note_read(caller, self._runner):
+            if problem := self._loops.note_read(caller, self.stopper.runner):
                 self.stop(AssertionError(f"it never finishes: {problem}"))
 
     def note_wait(self, caller: FrameType) -> None:
@@ -459,18 +327,21 @@ class RuleRun:
     # Its concurrent clients.
 
     @property
+    def runtime(self) -> Runtime | None:
+        """That of a procedure."""
+        return None if self.process is None else self.process.runtime
+
+    @property
+    def clients(self) -> Scheduler | None:
+        """The scheduler of a procedure's tasks, if it has needed one."""
+        return None if self.process is None else self.process.clients
+
+    @property
     def scheduler(self) -> Scheduler:
-        """The scheduler of a procedure's tasks. It begins at its first use, and never too late."""
+        """That scheduler, which begins now if it has not."""
         __tracebackhide__ = True
-        assert self.runtime is not None
-        if not self.has_process:
-            self.raise_if_stopped()
-            raise NotSimulated(
-                f"{users_line(sys._getframe())}this waits for something of a run of {self._name} "
-                "that has ended; create it in the procedure that uses it"
-            )
-        self.clients = self.clients or Scheduler(self._execution, self, self.runtime, self._runner)
-        return self.clients
+        assert self.process is not None
+        return self.process.begin_scheduling()
 
     def run_clients(
         self, functions: Sequence[Callable[[], object]], options: ClientOptions
@@ -479,17 +350,10 @@ class RuleRun:
         __tracebackhide__ = True
         for record, contents in self._unshown_contents:  # only the report of a race shows them
             record.note_contents(contents)
-        runtime = self.runtime
-        assert runtime is not None
+        assert self.process is not None
         assert self.call is not None
-        self.clients_call = self.call.record
-        runtime.prepare_clients()
-        if options.restart_after is not None:
-            runtime.prepare_kills()
-        modules = runtime.processes.modules
-        machine = self._execution.machine
-        runtime.processes.fork(partial(sharing_of_test, modules, machine, functions, self._runner))
-        return self.scheduler.run(functions, options)
+        self.process.fork(functions, may_kill=options.restart_after is not None)
+        return self.scheduler.run(functions, options, self.call.record.stack)
 
     def pass_lock_point(self, caller: FrameType) -> None:
         """Pass the switch point of a task that holds one lock, and is about to take another."""
@@ -553,7 +417,7 @@ class RuleRun:
         clients = self.clients
         if self.call is not None or (clients and clients.is_scheduling and not clients.running):
             return False
-        is_unwinding = clients is not None and (clients.is_abandoned or self._unwind)
+        is_unwinding = clients is not None and (clients.lifetimes.are_abandoned or self.is_stopped)
         return self._execution.running == self._running or bool(is_unwinding)
 
     @property
@@ -587,14 +451,14 @@ class RuleRun:
             self._pass_held_write(call.place(When.AFTER), record)
         except Exception as error:
             if self._options.is_procedure and self._errors.is_violation(error):
-                self._unwind = Unwind(error, self._runner)
+                self.stopper.note_error(error)
             else:
                 record.result = f"raised {type(error).__name__}"
             raise
         except BaseException as error:  # such as Ctrl-C, which no handler may swallow
             is_own = self.runtime is None or error is self.runtime.processes.present.raised
             if not (is_own or isinstance(error, Unwind | SystemExit)):
-                self._unwind = Unwind(error, self._runner)
+                self.stopper.note_error(error)
             raise
         if (clients := self.running_clients) is not None:
             clients.interrupter.after_call(record)
@@ -643,7 +507,7 @@ class RuleRun:
         __tracebackhide__ = True
         if self.runtime is not None:
             self.runtime.processes.modules.note_files([each.file for each in stack])
-            self.runtime.check_depth(caller, self._runner)
+            self.runtime.check_depth(caller, self.stopper.runner)
 
     def _delay(self, call: PresentCall) -> None:
         """Let the planned time pass before a call. It is no part of that call, and has no place."""

@@ -3,17 +3,20 @@
 from __future__ import annotations
 
 import ast
-from collections.abc import Sequence
-from contextlib import ExitStack
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack, contextmanager
 from itertools import takewhile
 from traceback import walk_stack, walk_tb
 from types import FrameType, TracebackType
 from typing import NoReturn
 
+from wavetank.core.interrupts.deadlines import ExternalTimeout
 from wavetank.core.interrupts.forced_exit import forcing_exit
 from wavetank.core.modules.imported_files import is_users_module
 from wavetank.stateful.user_code.call_sites import SourceLine
 from wavetank.stateful.user_code.user_source import parse_file
+
+INTERRUPTS = (KeyboardInterrupt, ExternalTimeout)
 
 MAX_CALLS_WHILE_UNWINDING = 100
 """``finally`` blocks and bounded retries make fewer calls, and then end by themselves."""
@@ -47,6 +50,64 @@ class Unwind(BaseException):
             frames = list(takewhile(lambda frame: frame is not self._runner, stack))
             cleanup.enter_context(forcing_exit(frames, self))
         raise self.with_traceback(None)
+
+
+class Stopper:
+    """Ends one call of a rule, whose function the frame ``runner`` has called."""
+
+    def __init__(self) -> None:
+        self.runner: FrameType
+        self.forced_exit = ExitStack()
+        self._unwind: Unwind | None = None
+
+    def begin(self, runner: FrameType) -> None:
+        """Record that this frame is about to call the function."""
+        self.runner = runner
+
+    @property
+    def is_stopped(self) -> bool:
+        """Whether the rule is being ended."""
+        return self._unwind is not None
+
+    def note_error(self, error: BaseException | None) -> None:
+        """End the rule at its next call, even if it catches the error that is being raised."""
+        self._unwind = Unwind(error, self.runner)
+
+    def stop(self, error: BaseException | None) -> NoReturn:
+        """End the rule with an error that it cannot catch, or kill it."""
+        __tracebackhide__ = True
+        self._unwind = Unwind(error, self.runner)
+        raise self._unwind
+
+    def raise_if_stopped(self) -> None:
+        """Go on ending the rule, although a client has caught the exception."""
+        __tracebackhide__ = True
+        if self._unwind is not None:
+            raise self._unwind
+
+    def refuse_if_stopped(self, caller: FrameType) -> None:
+        """Refuse a further call or wait."""
+        __tracebackhide__ = True
+        if self._unwind is not None:
+            self._unwind.raise_again(caller, self.forced_exit)
+
+    def take(self) -> Unwind:
+        """Return what has ended the rule, which may then run again."""
+        unwind = self._unwind
+        assert unwind is not None
+        self._unwind = None
+        return unwind
+
+    @contextmanager
+    def refusing_calls(self) -> Iterator[Unwind]:
+        """Refuse each call and wait in the block."""
+        outer = self._unwind, self.forced_exit
+        self._unwind = Unwind(None, self.runner)
+        try:
+            with ExitStack() as self.forced_exit:
+                yield self._unwind
+        finally:
+            self._unwind, self.forced_exit = outer
 
 
 class FailedExit(AssertionError, SystemExit):

@@ -222,7 +222,8 @@ class Runtime(ExitStack):
 
     def note_task(self, task: asyncio.Task[Any]) -> None:
         """Remember the lines that have created a task of asyncio."""
-        if real_thread_id() == self._real_thread and self._rule_run.has_process:
+        process = self._rule_run.process
+        if real_thread_id() == self._real_thread and process is not None and process.is_alive:
             self.check_limit(Limit.TASKS, len(self._coroutines) + 1)
             self._work_for_caller()
             self._coroutines[task] = self.origin(sys._getframe(1))

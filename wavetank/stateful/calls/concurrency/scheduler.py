@@ -10,14 +10,13 @@ from __future__ import annotations
 
 import sys
 import threading
-from asyncio import CancelledError
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, nullcontext
 from functools import partial
 from math import inf
 from traceback import walk_stack
 from types import FrameType
-from typing import TYPE_CHECKING, Any, NamedTuple, NoReturn
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from wavetank.core.interception.thread_state import ThreadState
 from wavetank.core.modules.frames import package_of
@@ -26,12 +25,11 @@ from wavetank.stateful.calls.call_records import CallRecord
 from wavetank.stateful.calls.concurrency.blocking import BlockingGuard
 from wavetank.stateful.calls.concurrency.client_log import ClientLog
 from wavetank.stateful.calls.concurrency.hand_overs import (
-    has_busy_threads,
     successor_of,
-    wake_blocked,
 )
 from wavetank.stateful.calls.concurrency.interrupter import Interrupter
 from wavetank.stateful.calls.concurrency.leases import live_leases
+from wavetank.stateful.calls.concurrency.lifetimes import CONSEQUENCES, Lifetimes
 from wavetank.stateful.calls.concurrency.origins import Origin
 from wavetank.stateful.calls.concurrency.pauses import Pauses
 from wavetank.stateful.calls.concurrency.quiet_waits import may_end_quiet_wait
@@ -44,8 +42,6 @@ from wavetank.stateful.calls.concurrency.stalls import (
     deadlock_error,
 )
 from wavetank.stateful.calls.concurrency.tasks import Task, TaskKind, Wait, counters_in
-from wavetank.stateful.calls.failure_kinds import is_test_failure
-from wavetank.stateful.calls.processes.exit_handlers import run_exit_handlers
 from wavetank.stateful.calls.processes.identity import set_host_variable
 from wavetank.stateful.calls.processes.processes import Process
 from wavetank.stateful.calls.processes.signal_handling import ends_process, handle_signals
@@ -63,9 +59,6 @@ MAX_POLLED_SECONDS = 600
 
 TIMEOUT_DELAY = 2**-10
 """A timeout that has expired in a pause fires this long after it, if the response has not come."""
-
-_CONSEQUENCES = (Exception, BaseExceptionGroup, Unwind, CancelledError)
-"""What a task may raise because it is being ended."""
 
 
 class ClientOptions(NamedTuple):
@@ -100,7 +93,7 @@ class BackgroundTask:
 class Scheduler:
     """``running`` is the task whose turn it is. It is None between turns, and in the procedure.
 
-    - ``is_abandoned``: the remaining tasks are being unwound, and can make no call.
+    - ``lifetimes``: starts and ends the tasks.
     - ``is_scheduling``: the procedure waits for the others.
     - ``runs_clients``: it does so in ``concurrently``, with these ``options``.
     """
@@ -121,10 +114,7 @@ class Scheduler:
         self.procedure.stand_for_caller(runner)
         self.procedure.process = self._processes.procedure
         self._queue: list[Task] = []
-        self._dormant: list[Task] = []
-        self._clients: dict[int, Task] = {}
-        self._functions: dict[int, Callable[[], object]] = {}
-        self._killed: tuple[int, float | None] | None = None
+        self.lifetimes = Lifetimes(self, self._queue, runtime)
         self._waits_without_call = 0
         self._successor: Task | None = None
         self._looking: Task | None = None
@@ -136,7 +126,6 @@ class Scheduler:
         self.pauses = Pauses(execution, self._log, 0)
         self.interrupter = Interrupter(execution, self, rule_run.injector, runtime, self._log)
         self.running: Task | None = None
-        self.is_abandoned = False
         self.is_scheduling = False
         self.runs_clients = False
         self._guard = runtime.enter_context(ExitStack())  # even an interrupt leaves no timer
@@ -147,6 +136,11 @@ class Scheduler:
     def present(self) -> Task:
         """The running task, or the procedure."""
         return self.running or self.procedure
+
+    @property
+    def now(self) -> float:
+        """The time of the simulation."""
+        return self._execution.time.now
 
     @property
     def is_busy(self) -> bool:
@@ -171,9 +165,12 @@ class Scheduler:
         return [each.thread.thread for each in own if each.thread is not None]
 
     def run(
-        self, functions: Sequence[Callable[[], object]], options: ClientOptions
+        self,
+        functions: Sequence[Callable[[], object]],
+        options: ClientOptions,
+        lines: tuple[SourceLine, ...],
     ) -> list[object]:
-        """Return the results of the functions. The first exception of any task is raised here."""
+        """Return the results of the functions that the ``lines`` start, or raise a task's error."""
         __tracebackhide__ = True
         time = self._execution.time
         began = time.now
@@ -183,33 +180,32 @@ class Scheduler:
         self._stop_at = inf if options.stop_after is None else began + options.stop_after
         self.pauses = Pauses(self._execution, self._log, options.pause)
         self._stalls.note_progress(began)
-        self._functions = {self._log.add_client(): each for each in functions}
-        self._clients = {number: self._start_client(number) for number in self._functions}
+        numbered = {self._log.add_client(): each for each in functions}
+        self.lifetimes.start_clients(numbered, Origin(lines, lines, ""))
         self.runs_clients = True
+        has_result = False
         try:
             with self._scheduling():
-                while self._has_clients() and (task := self._next()):
+                while self.lifetimes.has_clients and (task := self._next()):
                     self._take_turn(task)
-                self._end_clients(are_killed=True)
-                self._processes.enter(0)
-                self._require_separate_clients()
-        except BaseException:
-            self._end_clients(are_killed=self._rule_run.is_killed)
-            raise
+            has_result = True
+        finally:
+            self._end_clients(are_killed=has_result)
+        self._require_separate_clients()
+        self._log.note_duration(time.now - began)
+        return self.lifetimes.results()
+
+    def _end_clients(self, *, are_killed: bool) -> None:
+        process = self._rule_run.process
+        assert process is not None
+        try:
+            self.pauses.end_all()
+            self.lifetimes.abandon_clients(are_killed=are_killed or process.is_killed)
         finally:
             self._processes.join()
             self.runs_clients = False
             self.options = ClientOptions()
             self._stop_at = inf
-        self._log.note_duration(time.now - began)
-        return [each.result for each in self._clients.values()]
-
-    def _has_clients(self) -> bool:
-        return any(each in self._queue for each in self._clients.values())
-
-    def _end_clients(self, *, are_killed: bool) -> None:
-        self.pauses.end_all()
-        self._abandon(lambda task: task.client != 0 and not task.is_shared, are_killed=are_killed)
 
     def _require_separate_clients(self) -> None:
         __tracebackhide__ = True
@@ -219,19 +215,6 @@ class Scheduler:
     def _show_log(self) -> None:
         """From now on, the run has several tasks that can race."""
         self._rule_run.log.clients = self._log
-
-    def _start_client(self, number: int, wait: Wait | None = None) -> Task:
-        process = self._processes.start(number)
-        lines = self._rule_run.clients_call.stack
-        thread = ThreadState(self._runtime.thread_states)
-        origin = Origin(lines, lines, "")
-        function = self._functions[number]
-        task = Task(TaskKind.CLIENT, f"client {number}", number, function, origin, thread)
-        task.wait = wait
-        task.process = process
-        task.on_exit = partial(self.exit_process, process)
-        self._queue.append(task)
-        return task
 
     @contextmanager
     def _scheduling(self) -> Iterator[None]:
@@ -268,16 +251,14 @@ class Scheduler:
     def _take_turn(self, task: Task) -> None:
         __tracebackhide__ = True
         try:
-            self._resume(task)
-        except _CONSEQUENCES:  # a task group wraps the exception that ends the rule
-            self._rule_run.raise_if_stopped()
+            self.resume(task)
+        except CONSEQUENCES:  # a task group wraps the exception that ends the rule
+            self._rule_run.stopper.raise_if_stopped()
             if (variable := self._processes.variable_of_other_client()) is not None:
                 self._runtime.refuse_sharing(variable)
             raise
-        self._rule_run.raise_if_stopped()
+        self._rule_run.stopper.raise_if_stopped()
         self._require_separate_clients()
-        if self._killed is not None:
-            self._finish_kill(*self._killed)
         self._note_end_of_turn(task)
         checks = self._execution.checks
         if self._successor not in (None, task) and (task.sender or task.is_librarys_thread):
@@ -288,8 +269,9 @@ class Scheduler:
     def _note_end_of_turn(self, task: Task) -> None:
         __tracebackhide__ = True
         self._stalls.note_turn(task)
-        self._wake_blocked(task)
-        self._end_finished_clients()
+        self.lifetimes.wake_blocked(task)
+        if self.lifetimes.end_finished_clients():
+            self._stalls.note_progress(self.now)
         is_blocked = task.has_ended or (task.wait is not None and task.wait.is_local)
         hands_over = task.kind is TaskKind.CONNECTION or (
             is_blocked and task.kind is not TaskKind.BACKGROUND
@@ -298,71 +280,8 @@ class Scheduler:
             others = [each for each in self._ready() if each is not task]
             self._successor = successor_of(task, others)
 
-    def _wake_blocked(self, waker: Task) -> None:
-        for task in wake_blocked(waker, (*self._queue, *self._dormant)):
-            if task in self._dormant:
-                self._dormant.remove(task)
-                self._queue.append(task)
-
-    def _end_finished_clients(self) -> None:
-        """Like a process, a client that has returned lasts as long as its non-daemon threads."""
-        __tracebackhide__ = True
-        for client in [e for e in self._queue if e.kind is TaskKind.CLIENT and e.has_ended]:
-            if not self._has_busy_threads(client.client):
-                self._queue.remove(client)
-                self._stalls.note_progress(self._execution.time.now)
-                self._end_tasks_of(client.client)
-                self._processes.of_client(client.client).end()
-
-    def _has_busy_threads(self, client: int) -> bool:
-        return has_busy_threads(self._queue, client, self._execution.time.now)
-
-    def _end_tasks_of(self, client: int, *, is_killed: bool = False) -> None:
-        """A library's idle thread may be in a pool that the next client uses too.
-
-        As in CPython, a daemon thread runs no ``finally`` block when its process ends.
-        """
-        __tracebackhide__ = True
-        while tasks := [e for e in self._queue if e.client == client and not e.is_shared]:
-            task = min(tasks, key=lambda each: each.kind is not TaskKind.CONNECTION)
-            wait = task.wait
-            if wait and wait.is_local and not wait.evaluate() and task.is_librarys_thread:
-                self._queue.remove(task)
-                self._dormant.append(task)
-            elif is_killed or task.kind is TaskKind.THREAD:
-                self._end_silently(task, is_killed=True)
-            else:
-                self._end(task)
-
-    def kill_client(self, restart_after: float | None) -> NoReturn:
-        """Kill the running client. It starts again after that many seconds, unless that is None."""
-        __tracebackhide__ = True
-        task = self.present
-        self._killed = task.client, restart_after
-        task.begin_kill()
-        task.unwind(sys._getframe())
-
-    def _finish_kill(self, client: int, restart_after: float | None) -> None:
-        """End the other tasks of a client, after the one that was running."""
-        __tracebackhide__ = True
-        self._killed = None
-        self._end_tasks_of(client, is_killed=True)
-        self._processes.of_client(client).end()
-        self._clients[client].result = None
-        now = self._execution.time.now
-        self._stalls.note_progress(now)
-        if restart_after is not None:
-            self._clients[client] = self._start_client(client, Wait(now + restart_after))
-
-    def exit_process(self, process: Process) -> None:
-        """Let a process that has returned outlast its non-daemon threads, and run ``atexit``."""
-        __tracebackhide__ = True
-        client = process.number
-        while (process.exit_handlers or not client) and self._has_busy_threads(client):
-            self._suspend(Wait(inf, lambda: not self._has_busy_threads(client), is_local=True))
-        run_exit_handlers(process)
-
-    def _resume(self, task: Task) -> None:
+    def resume(self, task: Task) -> None:
+        """Run a task in its process, until it waits, ends or halts."""
         __tracebackhide__ = True
         outer = self.running
         if task.kind is not TaskKind.CONNECTION:
@@ -377,48 +296,17 @@ class Scheduler:
             self.running = outer
             if task.is_halted:
                 self._runtime.release_locks_of(task)
-                self._rule_run.killed_code.halted.append(task.resume)
+                assert self._rule_run.process is not None
+                self._rule_run.process.killed_code.halted.append(task.resume)
             if task.is_halted or (task.has_ended and task.is_background):
                 self._queue.remove(task)
 
-    def _end(self, task: Task, *, is_killed: bool = False) -> None:
-        __tracebackhide__ = True
-        if task.has_ended or task.is_ending:
-            return
-        if is_killed:
-            task.begin_kill()
-        else:
-            task.begin_ending()
-        if task is self.running:
-            task.unwind(sys._getframe())
-        self._resume(task)
-
-    def close(self) -> None:
+    def close(self, *, is_killed: bool) -> None:
         """End all tasks, since the procedure has ended."""
-        self._queue += self._dormant
-        end_all = partial(self._abandon, lambda task: True, are_killed=self._rule_run.is_killed)
+        end_all = partial(self.lifetimes.abandon_all, are_killed=is_killed)
         with self._guard:
             self._guard.callback(end_all)  # those left by an interrupt
             end_all()
-
-    def _abandon(self, is_chosen: Callable[[Task], bool], *, are_killed: bool) -> None:
-        """End these tasks. They can make no call, and what they raise is ignored."""
-        self.is_abandoned = True
-        try:
-            while task := next(filter(is_chosen, self._queue), None):
-                self._end_silently(task, is_killed=are_killed)
-        finally:
-            self.is_abandoned = False
-
-    def _end_silently(self, task: Task, *, is_killed: bool) -> None:
-        try:
-            self._end(task, is_killed=is_killed)
-        except BaseException as error:
-            if not isinstance(error, _CONSEQUENCES) and not is_test_failure(error):
-                raise
-        finally:
-            if task in self._queue:
-                self._queue.remove(task)
 
     @contextmanager
     def _handing_over(self) -> Iterator[None]:
@@ -501,7 +389,7 @@ class Scheduler:
 
     def _wake_from_outside(self) -> bool:
         """Return whether a task can go on, after what real threads and processes have done."""
-        self._wake_blocked(self.procedure)
+        self.lifetimes.wake_blocked(self.procedure)
         return bool(self._ready())
 
     def _unpaused(self) -> list[Task]:
@@ -559,7 +447,7 @@ class Scheduler:
     def start(self, function: Callable[[], object]) -> BackgroundTask:
         """Add a background function to the running client. It runs next."""
         task = self.add(TaskKind.BACKGROUND, function, ThreadState(self._runtime.thread_states))
-        return BackgroundTask(lambda: self._end(task))
+        return BackgroundTask(lambda: self.lifetimes.end(task))
 
     def start_thread(
         self,
@@ -575,7 +463,7 @@ class Scheduler:
         task.on_halt = on_halt
         if not self.present.is_ending:
             self._successor = task
-            self._suspend()
+            self.suspend()
 
     def wait(
         self, condition: Callable[[], object] | None, deadline: float, *, is_users: bool
@@ -592,7 +480,7 @@ class Scheduler:
         if is_users:
             self._stalls.note_clock_read(now)
         self._move_to_end(task)
-        self._suspend(wait)
+        self.suspend(wait)
         if not wait.is_met and task.principal in self._calls:
             self.pauses.note_timeout(self._calls[task.principal])
         return wait.is_met
@@ -609,20 +497,20 @@ class Scheduler:
         if seconds <= 0 or is_ready():
             if spin := self._spins.seconds_for_poll(task, time.now):
                 self._rule_run.note_wait(sys._getframe())
-                self._suspend(Wait(time.after(spin), is_local=True))
+                self.suspend(Wait(time.after(spin), is_local=True))
             return bool(is_ready())
         self._rule_run.note_wait(sys._getframe())
         deadline = inf if seconds == inf else time.after(seconds)
         wait = Wait(deadline, is_ready, -inf, is_local=not reads_model)
         while not wait.evaluate() and time.now < wait.deadline:
             self._move_to_end(task)
-            self._suspend(wait)
+            self.suspend(wait)
         if not wait.is_met:
             self._spins.note_wait(task)
         return wait.is_met
 
-    def _suspend(self, wait: Wait | None = None) -> None:
-        """A signal interrupts the wait, which goes on after its handler."""
+    def suspend(self, wait: Wait | None = None) -> None:
+        """Let the others run. A signal interrupts the wait, which goes on after its handler."""
         __tracebackhide__ = True
         task = self.present
         while True:
@@ -651,7 +539,7 @@ class Scheduler:
         with self._handing_over():
             fatal = handle_signals(process)
         if fatal is not None and process.number:
-            self.kill_client(None)
+            self.lifetimes.kill_client(None)
         if fatal is not None:
             self._rule_run.stop(AssertionError(f"it is ended by {name_of(fatal)}"))
 
@@ -667,7 +555,7 @@ class Scheduler:
     def refuse_if_abandoned(self, caller: FrameType) -> None:
         """Keep the ``finally`` blocks of the remaining tasks from changing a failed run."""
         __tracebackhide__ = True
-        if self.is_abandoned:
+        if self.lifetimes.are_abandoned:
             self.present.unwind(caller)
 
     def note_call(self, call: CallRecord, caller: FrameType) -> None:
@@ -691,7 +579,7 @@ class Scheduler:
         """
         __tracebackhide__ = True
         task = self.present
-        self._wake_blocked(task)
+        self.lifetimes.wake_blocked(task)
         if self._conditions() or (when is When.BEFORE and self._has_unchecked_variables):
             self._move_to_end(task)
             self._queue.insert(0, self._queue.pop())
@@ -728,7 +616,7 @@ class Scheduler:
         with ExitStack() as unchecked:
             if when is When.AFTER:
                 unchecked.enter_context(self._execution.checks.as_one_step())
-            self._suspend()
+            self.suspend()
 
     def _defer_timeouts(self, client: int, seconds: float) -> None:
         """Let no request time out only because its own client is held up for so much longer."""
@@ -752,7 +640,7 @@ class Scheduler:
         if seconds := self._spins.seconds_for(principal, call, now):
             self._defer_timeouts(task.client, seconds)
             self._move_to_end(task)
-            self._suspend(Wait(now + seconds))
+            self.suspend(Wait(now + seconds))
 
     def _stop_if_stuck(self, caller: FrameType) -> None:
         __tracebackhide__ = True

@@ -15,7 +15,7 @@ def describe_asserted_variable(changed: Iterable[Variable], test_file: str) -> s
     """Return a warning if an assertion in the file names one of these variables, or else ""."""
     own_prefix = f"{PurePath(test_file).stem}."
     for name in sorted(str(each).removeprefix(own_prefix) for each in changed):
-        if name in _asserted_names(parse_file(test_file)):
+        if test_file and name in _asserted_names(parse_file(test_file)):
             return (
                 f"has clients that change {name}, which an assertion reads; each client is a "
                 "process with its own copy, so to share it, create it in the procedure and pass it"

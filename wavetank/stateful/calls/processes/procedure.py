@@ -1,0 +1,203 @@
+"""Runs a procedure as a process: starts it, ends it, and kills it."""
+
+from __future__ import annotations
+
+import sys
+import warnings
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import ExitStack, contextmanager
+from contextvars import copy_context
+from functools import partial
+from typing import TYPE_CHECKING, Any, TypeVar
+
+from wavetank.stateful.calls.concurrency.finalizers import finalize_young_objects
+from wavetank.stateful.calls.concurrency.runtime import Runtime
+from wavetank.stateful.calls.concurrency.scheduler import Scheduler
+from wavetank.stateful.calls.concurrency.tasks import TaskKind
+from wavetank.stateful.calls.processes.asserted_variables import describe_asserted_variable
+from wavetank.stateful.calls.processes.exit_handlers import run_exit_handlers
+from wavetank.stateful.calls.processes.killed_code import KilledCode
+from wavetank.stateful.calls.processes.processes import Processes
+from wavetank.stateful.calls.unwinding import INTERRUPTS, Stopper
+from wavetank.stateful.module_state.fresh_runs import running_procedure
+from wavetank.stateful.module_state.savepoints import files_of_class
+from wavetank.stateful.module_state.sharing import sharing_of_test
+from wavetank.stateful.runtime.callers import NotSimulated, users_line
+from wavetank.stateful.runtime.repeatable import repeatable_randomness
+from wavetank.stateful.user_code.snapshots import restore_point
+
+if TYPE_CHECKING:
+    from wavetank.stateful.calls.rule_run import RuleRun
+    from wavetank.stateful.execution.execution import Execution
+
+T = TypeVar("T")
+
+CALLS_USERS_FUNCTIONS = True
+"""Gives a procedure that an installed package defines the simulated clock."""
+
+
+class ProcedureProcess:
+    """That of one call of a procedure, also after its restart. ``patches`` ends its ``runtime``.
+
+    - ``clients``: the scheduler of its tasks, once it has needed one.
+    - ``is_alive``: from its start until its tasks have ended.
+    - ``is_killed``: from a kill until then.
+    """
+
+    def __init__(
+        self, execution: Execution[Any], rule_run: RuleRun, stopper: Stopper, patches: ExitStack
+    ) -> None:
+        self._execution = execution
+        self._rule_run = rule_run
+        self._stopper = stopper
+        self.killed_code = KilledCode()
+        self.clients: Scheduler | None = None
+        self.is_alive = False
+        self.is_killed = False
+        modules = patches.enter_context(running_procedure())
+        modules.note_files(files_of_class(type(execution.machine)))
+        seed = len(execution.calls.procedures) - 1  # each earlier one has had other random values
+        self._processes = Processes(modules, patches.enter_context(repeatable_randomness(seed)))
+        self.runtime = Runtime(execution, rule_run, self._processes)
+
+    def start_runtime(self, patches: ExitStack) -> None:
+        """Patch the standard library, and start the servers."""
+        patches.enter_context(self.runtime)
+        self._execution.machine._wavetank_start_servers(self.runtime)
+        patches.callback(self._unwind_killed_code)
+
+    def begin_scheduling(self) -> Scheduler:
+        """Return the scheduler. It begins at its first use, and never too late."""
+        __tracebackhide__ = True
+        if not self.is_alive:
+            self._stopper.raise_if_stopped()
+            raise NotSimulated(
+                f"{users_line(sys._getframe())}this waits for something of a run of "
+                f"{self._rule_run.name} that has ended; create it in the procedure that uses it"
+            )
+        if self.clients is None:
+            runner = self._stopper.runner
+            self.clients = Scheduler(self._execution, self._rule_run, self.runtime, runner)
+        return self.clients
+
+    def fork(self, functions: Iterable[object], *, may_kill: bool) -> None:
+        """Prepare the processes of the clients that have these functions."""
+        self.runtime.prepare_clients()
+        if may_kill:
+            self.runtime.prepare_kills()
+        modules = self._processes.modules
+        machine = self._execution.machine
+        runner = self._stopper.runner
+        self._processes.fork(partial(sharing_of_test, modules, machine, functions, runner))
+
+    def call(self, function: Callable[[], T], *, will_be_killed: bool) -> T | None:
+        """Call the procedure's function, with context variables of its own."""
+        __tracebackhide__ = True
+        with self._running(will_be_killed=will_be_killed):
+            if not will_be_killed:
+                return copy_context().run(self._main, function)
+            with self._execution.kubectl.for_other_client():
+                result = self.killed_code.call_haltable(partial(self._main, function))
+            self._stopper.raise_if_stopped()
+            return result
+
+    def _main(self, function: Callable[[], T]) -> T:
+        __tracebackhide__ = True
+        self._stopper.begin(sys._getframe())
+        try:
+            result = function()
+        except SystemExit:
+            self._exit()
+            raise
+        self._exit()
+        return result
+
+    def _exit(self) -> None:
+        __tracebackhide__ = True
+        if self._stopper.is_stopped:
+            return
+        if self.clients is None:
+            run_exit_handlers(self._processes.procedure)
+        else:
+            self.clients.lifetimes.exit(self._processes.procedure)
+
+    @contextmanager
+    def _running(self, *, will_be_killed: bool) -> Iterator[None]:
+        """End its threads with the block. A failure that a library hid comes first."""
+        __tracebackhide__ = True
+        machine = self._execution.machine
+        surviving = partial(sharing_of_test, self._processes.modules, machine, (), None)
+        self._processes.begin(surviving if will_be_killed else None)
+        self.is_alive = True
+        try:
+            yield
+        finally:
+            hidden = self.runtime.hidden_failure()
+            self._end()
+            if not self.killed_code.halted:
+                self._run_finalizers(has_garbage=bool(self._rule_run.log.library_work))
+            if hidden is not None and not isinstance(sys.exception(), INTERRUPTS):
+                self._stopper.stop(hidden)
+
+    def _end(self) -> None:
+        __tracebackhide__ = True
+        runtime = self.runtime
+        try:
+            if self.clients is not None:
+                self.clients.close(is_killed=self.is_killed)
+        finally:
+            self.is_alive = False
+            self.clients = None
+            if self.is_killed:
+                runtime.release_locks_of(self._rule_run)
+            self._processes.end(is_killed=self.is_killed, has_had_tasks=runtime.has_had_tasks)
+            runtime.end_process()
+            self.is_killed = False
+        if problem := describe_asserted_variable(self._processes.changed, self._rule_run.file):
+            self._rule_run.warn("variable", problem)
+
+    def _run_finalizers(self, *, has_garbage: bool) -> None:
+        """Run those of the ended processes now, while every call and wait is refused."""
+        with self._stopper.refusing_calls():
+            self._processes.drop_ended()
+            if has_garbage:
+                finalize_young_objects()
+
+    # Kills.
+
+    def note_kill(self) -> None:
+        """Record that the exception which is about to be raised kills it."""
+        self.is_killed = True
+
+    def halt_if_killed(self) -> None:
+        """Keep that exception, or the one that kills a client, from reaching the user's code."""
+        __tracebackhide__ = True
+        task = self.clients.running if self.clients else None
+        if task is None and self.is_killed:
+            self.killed_code.halt_procedure()
+        elif task and task.kind is not TaskKind.CONNECTION and (task.is_killed or self.is_killed):
+            task.halt()
+
+    def _unwind_killed_code(self) -> None:
+        """Let it end at last. Undo what its ``finally`` blocks store, and refuse their calls."""
+        if not self.killed_code.halted:
+            return
+        with warnings.catch_warnings(action="ignore"), ExitStack() as stack:
+            stack.callback(self._run_finalizers, has_garbage=True)
+            stack.callback(self.runtime.end_process)
+            stack.callback(restore_point(self._execution.machine))
+            stack.enter_context(self._processes.without_effect())
+            stack.enter_context(self._execution.kubectl.for_other_client())
+            while self.killed_code.halted:
+                stack.callback(self._unwind_halted, self.killed_code.halted.pop())
+
+    def _unwind_halted(self, resume: Callable[[], object]) -> None:
+        with self._stopper.refusing_calls() as unwind:
+            try:
+                resume()
+            except INTERRUPTS:
+                raise
+            except BaseException:  # it follows from a refused call
+                pass
+        if self._rule_run.injector.has_killed:
+            self._rule_run.warn_of_handler(unwind)
