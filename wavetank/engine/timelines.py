@@ -54,7 +54,7 @@ MAX_SHARING_LEADERS = 8
 CORE_RUNS = 200
 """The most runs of a procedure's core in one part. The other assumptions share as many."""
 
-LEFT_OUT_STEPS = 250
+LEFT_OUT_STEPS = 375
 """What a pair on the slice for controllers is charged for the steps of all that it leaves out.
 
 Otherwise the saving would only buy more pairs. The whole cluster takes fewer steps for that, but
