@@ -227,6 +227,19 @@ def test_the_records_of_a_real_server_stay(module):
     assert len(program.PATHS) == program.COUNT == len(runs) > 1
 
 
+@pytest.mark.slow
+def test_a_set_has_one_order_in_all_runs(module):
+    program = module("NAMES = {7, 15}")
+    orders = set()
+
+    def body(machine):
+        orders.add(tuple(program.NAMES))
+        program.NAMES.add(23)
+
+    search(body)
+    assert len(orders) == 1
+
+
 RECORDS = []
 COLLECTED = across_runs(Counter())
 
@@ -252,12 +265,14 @@ def test_across_runs_needs_a_mutable_object():
         across_runs(0)
 
 
-def test_a_plain_test_sees_its_procedures_changes_until_it_ends(module, tank_simulation):
+def test_a_plain_test_sees_its_procedures_changes_until_it_ends(module, request):
     program = module("SEEN = []\nMODE = 'real'")
+    tank_simulation = request.getfixturevalue("tank_simulation")
 
     def body(machine):
         program.SEEN.append(1)
         program.LAST = program.MODE
+        program.MODE = "real"
 
     with mock.patch.object(program, "MODE", "mocked"):
         tank_simulation(machine=machine_of(body)).run()

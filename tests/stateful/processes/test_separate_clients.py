@@ -15,13 +15,15 @@ import time
 import uuid
 from functools import partial
 from logging.handlers import BufferingHandler
+from signal import raise_signal
 from unittest import mock
 
 import pytest
 
+from tests.stateful.apps import run_test
 from tests.stateful.processes.machines import add_one, assert_two_were_added, report_of, search
 from wavetank.core.errors import BadInput
-from wavetank.stateful import WeakPassWarning
+from wavetank.stateful import EtcdMachine, WeakPassWarning, procedure
 
 pytestmark = pytest.mark.filterwarnings("ignore:.*only one schedule")
 
@@ -159,9 +161,6 @@ def test_an_assertion_about_what_clients_put_into_a_module_is_explained():
     def body(machine):
         machine.concurrently(lambda: SEEN.append(1), lambda: SEEN.append(2))
         assert len(SEEN) <= 1
-
-    from tests.stateful.apps import run_test
-    from wavetank.stateful import EtcdMachine, procedure
 
     class Records(EtcdMachine):
         start_converged = True
@@ -312,6 +311,111 @@ def test_each_client_configures_its_own_loggers(play, caplog):
     assert caplog.messages == ["once", "once"] and not logging.getLogger("separate.audit").handlers
 
 
+@pytest.mark.parametrize("kind", ["dict", "OrderedDict", "set", "deque", "list"])
+@pytest.mark.parametrize("size", [3, 200])
+def test_a_loop_over_a_modules_collection_goes_on_while_another_client_changes_it(
+    module, play, kind, size
+):
+    program = module(f"from collections import *\nPENDING = {kind}()")
+
+    def client(first):
+        pending = program.PENDING
+        numbers = range(first, first + 8 * size, 8)
+        if kind.lower().endswith("dict"):
+            pending.update(dict.fromkeys((-1, *numbers)))
+            del pending[-1]
+        else:
+            (pending.update if kind == "set" else pending.extend)(numbers)
+        before = list(pending)
+        seen = []
+        for each in pending:
+            seen.append(each)
+            if len(seen) < 3:
+                time.sleep(1)
+        return seen == before and sorted(seen) == list(numbers)
+
+    assert all(play(lambda m: m.concurrently(partial(client, 7), partial(client, 1000))))
+
+
+def test_a_fake_in_the_programs_module_is_shared(module, play, monkeypatch):
+    class Mailer:
+        def __init__(self):
+            self.sent = []
+
+    program = module("mailer = None")
+    monkeypatch.setattr(program, "mailer", Mailer())
+
+    def client():
+        program.mailer.sent.append("mail")
+
+    play(lambda machine: machine.concurrently(client, client))
+    assert program.mailer.sent == ["mail", "mail"]
+
+
+def test_a_singleton_that_passed_objects_refer_to_is_separate(module, play):
+    program = module("""
+        import functools
+
+        known = functools.cache(set)
+
+        class Worker:
+            def __init__(self):
+                self.known = known()
+
+            def run(self):
+                self.known.add(len(self.known))
+                return len(self.known)
+    """)
+    assert play(lambda m: m.concurrently(program.Worker().run, program.Worker().run)) == [1, 1]
+
+
+def test_a_library_forgets_what_a_restored_variable_has_registered(module, play):
+    library = module(
+        """
+        REGISTRY = {}
+
+        class Metric:
+            def __init__(self, name):
+                assert name not in REGISTRY
+                REGISTRY[name] = self
+        """,
+        "site-packages",
+    )
+    program = module(f"import functools, {library.__name__} as l\nhits = functools.cache(l.Metric)")
+    assert all(play(lambda m: m.concurrently(*[partial(program.hits, "hits")] * 2)))
+
+
+@pytest.mark.parametrize(("seed", "are_equal"), [("", False), ("7", True)])
+def test_a_modules_generator_repeats_in_each_client_only_with_a_seed(module, play, seed, are_equal):
+    program = module(
+        f"import random\nJITTER = random.Random({seed})\ndef draw(): return JITTER.random()"
+    )
+    first, second = play(lambda machine: machine.concurrently(program.draw, program.draw))
+    assert (first == second) == are_equal
+
+
+def test_unusual_objects_in_a_module_do_no_harm(module, play):
+    program = module("""
+        import enum, itertools
+
+        class Proxy:
+            __dict__ = __class__ = property(lambda self: {}["unbound"])
+
+        class Access(enum.Flag):
+            READ = 1
+            WRITE = 2
+
+        request = Proxy()
+        next_id = itertools.count().__next__
+    """)
+
+    def client():
+        return program.Access.READ | program.Access.WRITE, program.next_id()
+
+    first, second = play(lambda machine: machine.concurrently(client, client))
+    assert first == second
+
+
 # Signals.
 
 
@@ -346,7 +450,7 @@ def loop_gets_its_signal():
     async def main():
         stopping = asyncio.Event()
         asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, stopping.set)
-        signal.raise_signal(signal.SIGTERM)
+        raise_signal(signal.SIGTERM)
         return await stopping.wait()
 
     return asyncio.run(main())

@@ -25,9 +25,6 @@ from wavetank.core.interrupts.lost_interrupts import accept_interrupt, raise_int
 
 ALARM_SIGNALS = (signal.SIGALRM,) if hasattr(signal, "SIGALRM") else ()
 
-ALARM_FUNCTIONS = {"alarm": 0, "setitimer": (0.0, 0.0)}
-"""The functions of ``signal`` that set the alarm, and what each returns if none was set."""
-
 _MIN_ALARM_SECONDS = 0.001
 """Shortest alarm, in seconds. ``setitimer`` treats 0 as "never"."""
 

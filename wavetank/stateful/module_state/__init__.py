@@ -6,6 +6,7 @@ their *contents* are saved and written back. No object is copied, and so none ch
 - ``fresh_runs.py``: when the state is restored for a run, and after a test.
 - ``sharing.py``: the objects that clients share nevertheless.
 - ``savepoints.py``: saves and restores contents.
+- ``bodies.py``: keeps the loop of a client over a collection valid while others run.
 - ``imports.py``: what an import changes during a test.
 - ``kept.py``: what is never restored, such as the records of a mock server.
 - ``packages.py``: the modules of the user's and of each library, and which of them have changed.

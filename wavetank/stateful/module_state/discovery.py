@@ -22,6 +22,7 @@ from types import (
     FunctionType,
     MappingProxyType,
     MethodType,
+    MethodWrapperType,
     ModuleType,
 )
 from typing import Any, NamedTuple, TypeAlias
@@ -31,10 +32,12 @@ from wavetank.stateful.module_state.holders import (
     AttributeHolder,
     CellHolder,
     ClassHolder,
-    CollectionHolder,
+    DequeHolder,
     DictHolder,
     Holder,
+    ListHolder,
     OrderedDictHolder,
+    SetHolder,
     VariableHolder,
 )
 from wavetank.stateful.module_state.native_holders import (
@@ -70,7 +73,9 @@ _PLAIN_MODULES = frozenset(
 _BUILT_IN_HOLDERS: dict[type, type[Holder]] = {
     OrderedDict: OrderedDictHolder,
     dict: DictHolder,
-    **dict.fromkeys((list, set, deque), CollectionHolder),
+    list: ListHolder,
+    set: SetHolder,
+    deque: DequeHolder,
     **dict.fromkeys((LockType, RLock), LockHolder),
     bytearray: BytesHolder,
     CellType: CellHolder,
@@ -82,7 +87,7 @@ _BUILT_IN_HOLDERS: dict[type, type[Holder]] = {
 }
 
 _WRAPPERS = (
-    *(tuple, frozenset, MappingProxyType, MethodType, BuiltinFunctionType),
+    *(tuple, frozenset, MappingProxyType, MethodType, BuiltinFunctionType, MethodWrapperType),
     *(partial, property, classmethod, staticmethod),
 )
 """These never change, but may lead to objects that do."""
@@ -94,12 +99,13 @@ _holders: WeakValueDictionary[tuple[int, type], Holder] = WeakValueDictionary()
 
 
 class Variable(NamedTuple):
-    """The variable of a module or a class through which an object was found.
+    """The variable of a ``module``, or of a class there, through which an object was found.
 
     ``unit`` is the outermost object of a library on the way, such as a client. Its parts depend on
     each other.
     """
 
+    module: str
     owner: str
     name: str
     is_users: bool
@@ -165,7 +171,8 @@ def _may_lead_to_state(cls: type) -> bool:
 class Discovery:
     """One search, which adds to ``found``. It leaves out the objects with ``foreign`` identities.
 
-    ``owns_module`` says whose classes it looks into. ``enters`` is asked about each unit.
+    ``owns_module`` says whose classes it looks into. ``enters`` is asked about each unit. It ends
+    at the ``known`` holders.
     """
 
     def __init__(
@@ -174,7 +181,9 @@ class Discovery:
         foreign: Container[int],
         owns_module: Callable[[str], bool],
         enters: Callable[[object, Variable], bool] = lambda unit, variable: True,
+        known: Container[Holder] = (),
     ) -> None:
+        self._known = known
         self._found = found
         self._foreign = foreign
         self._owns_module = owns_module
@@ -186,7 +195,7 @@ class Discovery:
 
     def search_module(self, module: ModuleType, name: str, *, is_users: bool) -> None:
         """Add a module, and what it leads to."""
-        self._add(VariableHolder, module, Variable(name.rpartition(".")[2], "", is_users))
+        self._add(VariableHolder, module, Variable(name, name.rpartition(".")[2], "", is_users))
         self._search()
 
     def search_members(self, holder: Holder, variable: Variable) -> None:
@@ -205,7 +214,9 @@ class Discovery:
         cls = type(value)
         if issubclass(cls, type):
             if not value.__flags__ & _IMMUTABLE_TYPE and self._owns_module(module_of_class(value)):
-                self._add(ClassHolder, value, Variable(value.__name__, "", variable.is_users))
+                self._add(
+                    ClassHolder, value, variable._replace(owner=value.__name__, name="", unit=None)
+                )
         elif cls is FunctionType:
             if variable.is_users:
                 self._visit_function(value, variable)
@@ -243,7 +254,7 @@ class Discovery:
 
     def _add(self, kind: type[Holder], target: object, variable: Variable) -> None:
         holder = holder_of(kind, target)
-        if holder not in self._found:
+        if holder not in self._found and holder not in self._known:
             self._found[holder] = variable
             self._add_members(holder, variable)
 
@@ -253,7 +264,7 @@ class Discovery:
             return
         for name, value in holder.variables():
             if _may_lead_to_state(type(value)):
-                self._pending.append((value, Variable(variable.owner, name, variable.is_users)))
+                self._pending.append((value, variable._replace(name=name, unit=None)))
 
     def _follow(self, values: Iterable[object], variable: Variable) -> None:
         self._pending += ((each, variable) for each in values if _may_lead_to_state(type(each)))

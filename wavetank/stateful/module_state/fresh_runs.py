@@ -2,53 +2,87 @@
 
 from __future__ import annotations
 
+import os
+import sys
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import AbstractContextManager, ExitStack, contextmanager
+from types import ModuleType
+from typing import Any, TypeAlias
 
 from wavetank.core.interception.thread_state import real_thread_id
+from wavetank.stateful.module_state.holders import changed_items
 from wavetank.stateful.module_state.savepoints import (
     Look,
     ModuleState,
     Savepoint,
     files_of_class,
     module_state,
+    set_back,
 )
+from wavetank.stateful.user_code.call_sites import is_users_file
+
+Variables: TypeAlias = dict[int, dict[Any, Any]]
+"""The variables of some modules and of the environment, by the identity of each."""
 
 
 class _Scope(ExitStack):
-    """A search of the ``machine``, or without one a test that calls procedures itself.
+    """A part of a test. It follows the modules only from its first run or procedure on."""
 
-    It follows the modules only from its first run or procedure on.
-    """
+    machine: type | None = None
 
-    def __init__(self, machine: type | None) -> None:
+    def __init__(self) -> None:
         super().__init__()
-        self.machine = machine
         self._begun: tuple[ModuleState, Savepoint] | None = None
 
     def begin(self) -> None:
         """Prepare the modules for a run or a procedure."""
-        if self._begun is None:
-            state = self.enter_context(module_state())
-            state.look()
-            self._begun = state, state.save()
-            self.callback(state.release, self._begun[1])
-            self.callback(self._restore)
-            state.note_files(files_of_class(self.machine) if self.machine else ())
-        elif self.machine is None:
-            self._begun[0].adopt_changes()
-        else:
-            self._restore()
+        if self._begun is not None:
+            self._begin_again(*self._begun)
+            return
+        state = self.enter_context(module_state())
+        state.look()
+        start = state.save()
+        self._begun = state, start
+        self.callback(state.release, start)
+        self.callback(self._restore, state, start)
+        state.note_files(files_of_class(self.machine) if self.machine else ())
 
-    def _restore(self) -> None:
-        """What a test changes between its procedures is its own business."""
-        assert self._begun is not None
-        state, start = self._begun
+    def _begin_again(self, state: ModuleState, start: Savepoint) -> None:
+        self._restore(state, start)
+
+    def _restore(self, state: ModuleState, start: Savepoint) -> None:
         state.watch_added({})
-        if self.machine is None:
-            state.adopt_changes()
-        else:
-            state.look(Look.THOROUGH)
+        state.look(Look.THOROUGH)
+        state.restore(start)
+
+
+class _Search(_Scope):
+    """A search of a ``machine``. All changes belong to its runs."""
+
+    def __init__(self, machine: type) -> None:
+        super().__init__()
+        self.machine = machine
+
+
+class _PlainTest(_Scope):
+    """A test that calls procedures itself. What it changes between them is its own business."""
+
+    def __init__(self, before_patches: Variables) -> None:
+        super().__init__()
+        self._before_patches = before_patches
+
+    def _begin_again(self, state: ModuleState, start: Savepoint) -> None:
+        state.adopt_changes()
+
+    def _restore(self, state: ModuleState, start: Savepoint) -> None:
+        """If a procedure has assigned what a patch then restores, the end of that goes unseen."""
+        state.watch_added({})
+        state.adopt_changes()
+        for holder, saved in start.contents.items():
+            unpatched = self._before_patches.get(id(holder.target))
+            if unpatched is not None and isinstance(saved, dict):
+                assert isinstance(holder.contents, dict)
+                set_back(saved, changed_items(holder.contents, saved), unpatched)
         state.restore(start)
 
 
@@ -57,29 +91,34 @@ _scopes: dict[int, list[_Scope]] = {}
 
 
 @contextmanager
-def _scope(machine: type | None) -> Iterator[None]:
+def _entering(scope: _Scope) -> Iterator[None]:
     scopes = _scopes.setdefault(real_thread_id(), [])
-    if scopes and scopes[-1].machine is machine:
+    if scopes and scopes[-1].machine is scope.machine:
         yield
         return
-    with _Scope(machine) as scope:
+    with scope:
         scopes.append(scope)
         scope.callback(scopes.remove, scope)
         yield
 
 
-@contextmanager
-def fresh_runs(machine: type) -> Iterator[None]:
+def fresh_runs(machine: type) -> AbstractContextManager[None]:
     """Let each instance of a machine that the block constructs find the modules as the first."""
-    with _scope(machine):
-        yield
+    return _entering(_Search(machine))
 
 
-@contextmanager
-def undoing_procedures() -> Iterator[None]:
+def undoing_procedures(before_patches: Variables | None = None) -> AbstractContextManager[None]:
     """After the block, undo what the procedures that it has called have done to the modules."""
-    with _scope(None):
-        yield
+    return _entering(_PlainTest(before_patches or {}))
+
+
+def present_variables() -> Variables:
+    """Return those of the environment and of the user's modules, which a test may yet patch."""
+    variables = {id(os.environ): dict(getattr(os.environ, "_data", {}))}
+    for module in list(sys.modules.values()):
+        if type(module) is ModuleType and is_users_file(module.__dict__.get("__file__") or "<"):
+            variables[id(module)] = dict(vars(module))
+    return variables
 
 
 def begin_run(machine: type) -> None:
@@ -93,10 +132,11 @@ def begin_run(machine: type) -> None:
 def running_procedure() -> Iterator[ModuleState]:
     """Count the changes of the block as a procedure's."""
     scopes = _scopes.get(real_thread_id())
-    is_plain = bool(scopes) and scopes is not None and scopes[-1].machine is None
+    is_plain = not scopes or scopes[-1].machine is None
     if scopes and is_plain:
         scopes[-1].begin()
     with module_state() as state:
+        state.is_single_run = is_plain
         try:
             yield state
         finally:

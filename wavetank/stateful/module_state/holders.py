@@ -2,20 +2,26 @@
 
 from __future__ import annotations
 
+import ctypes
 import gc
 from collections import OrderedDict, deque
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from operator import is_
-from types import MemberDescriptorType, ModuleType
+from types import FunctionType, GetSetDescriptorType, MemberDescriptorType, ModuleType
 from typing import Any, ClassVar, TypeAlias
+
+from wavetank.stateful.module_state.bodies import swap_bodies
 
 Contents: TypeAlias = dict[Any, Any] | tuple[Any, ...]
 
 ABSENT = object()
 """The value of a key that some contents lack."""
 
-_RESERVED_NAMES = ("__", "_abc_", "_wavetank", "wavetank_", "_hypothesis", "_pytest", "@py")
+_RESERVED_NAMES = (
+    *("__", "_abc_", "_value2member_map_"),
+    *("_wavetank", "wavetank_", "_hypothesis", "_pytest", "@py"),
+)
 """Python and the test's tools keep their own records in modules and classes under such names."""
 
 
@@ -73,6 +79,8 @@ class Holder:
         before = set(map(id, previous))
         removed = before - set(map(id, self.contents))
         kept = (each for each in saved if id(each) not in removed)
+        if _are_same(self.contents[: len(previous)], previous):
+            return (*saved, *self.contents[len(previous) :])
         return (*kept, *(each for each in self.contents if id(each) not in before))
 
 
@@ -88,10 +96,32 @@ def changed_items(before: dict[Any, Any], after: dict[Any, Any]) -> dict[Any, An
     return changed | dict.fromkeys(before.keys() - after.keys(), ABSENT)
 
 
-class DictHolder(Holder):
+class IterableHolder(Holder):
+    """A collection whose iterators depend on its layout in memory. ``base`` is its C type."""
+
+    __slots__ = ()
+
+    base: ClassVar[type]
+
+    def take_body(self) -> object | None:
+        """Empty it, and return a collection with its former memory, if that is possible."""
+        spare = self._new_empty()
+        self.put_body(spare)
+        return spare
+
+    def _new_empty(self) -> object:
+        return self.base()
+
+    def put_body(self, body: object) -> None:
+        """Undo :meth:`take_body`."""
+        swap_bodies(self.target, body, self.base)
+
+
+class DictHolder(IterableHolder):
     """A ``dict``."""
 
     __slots__ = ()
+    base = dict
 
     def read(self) -> Contents:
         """Return its items."""
@@ -102,11 +132,17 @@ class DictHolder(Holder):
         dict.clear(self.target)
         dict.update(self.target, contents)
 
+    def take_body(self) -> object | None:
+        """The last word of an instance's ``__dict__`` points to values that belong elsewhere."""
+        last = id(self.target) + dict.__basicsize__ - ctypes.sizeof(ctypes.c_void_p)
+        return None if ctypes.c_void_p.from_address(last).value else super().take_body()
 
-class OrderedDictHolder(Holder):
+
+class OrderedDictHolder(IterableHolder):
     """An ``OrderedDict``, which keeps its order apart from the ``dict`` that it extends."""
 
     __slots__ = ()
+    base = OrderedDict
 
     def read(self) -> Contents:
         """Return its items."""
@@ -120,23 +156,60 @@ class OrderedDictHolder(Holder):
             OrderedDict.__setitem__(self.target, key, value)
 
 
-class CollectionHolder(Holder):
-    """A ``list``, a ``set`` or a ``deque``."""
+class ListHolder(Holder):
+    """A ``list``."""
 
-    __slots__ = ("_base",)
-
-    def __init__(self, target: Any) -> None:
-        self._base: Any = next(e for e in (list, set, deque) if issubclass(type(target), e))
-        super().__init__(target)
+    __slots__ = ()
 
     def read(self) -> Contents:
         """Return its items."""
-        return tuple(self._base.__iter__(self.target))
+        return tuple(list.__iter__(self.target))
 
     def write(self, contents: Any) -> None:
         """Replace its items."""
-        self._base.clear(self.target)
-        (set.update if self._base is set else self._base.extend)(self.target, contents)
+        list.__setitem__(self.target, slice(None), contents)
+
+
+class DequeHolder(IterableHolder):
+    """A ``deque``."""
+
+    __slots__ = ()
+    base = deque
+
+    def read(self) -> Contents:
+        """Return its items."""
+        return tuple(deque.__iter__(self.target))
+
+    def write(self, contents: Any) -> None:
+        """Replace its items."""
+        deque.clear(self.target)
+        deque.extend(self.target, contents)
+
+    def _new_empty(self) -> object:
+        return deque(maxlen=self.target.maxlen)
+
+
+class SetHolder(IterableHolder):
+    """A ``set``. Its order depends on that of the insertions, so its contents keep theirs."""
+
+    __slots__ = ("_written",)
+    base = set
+
+    def __init__(self, target: Any) -> None:
+        self._written: tuple[Contents, Contents] = (), ()
+        super().__init__(target)
+
+    def read(self) -> Contents:
+        """Return its items, in the order in which they were written if they have not changed."""
+        items = tuple(set.__iter__(self.target))
+        written, resulting = self._written
+        return written if _are_same(items, resulting) else items
+
+    def write(self, contents: Any) -> None:
+        """Replace its items."""
+        set.clear(self.target)
+        set.update(self.target, contents)
+        self._written = contents, tuple(set.__iter__(self.target))
 
 
 class AttributeHolder(Holder):
@@ -145,11 +218,13 @@ class AttributeHolder(Holder):
     __slots__ = ()
 
     def _dict(self) -> dict[str, Any]:
-        try:
-            attributes: dict[str, Any] = object.__getattribute__(self.target, "__dict__")
-        except AttributeError:
-            return {}
-        return attributes
+        """A proxy may define ``__dict__`` as a property."""
+        for each in type(self.target).__mro__:
+            descriptor: Any = vars(each).get("__dict__")
+            if type(descriptor) in (GetSetDescriptorType, MemberDescriptorType):
+                attributes: dict[str, Any] = descriptor.__get__(self.target)
+                return attributes
+        return {}
 
     def read(self) -> Contents:
         """Return its attributes by name, and its slots by their descriptors."""
@@ -198,7 +273,10 @@ class VariableHolder(AttributeHolder):
     def variables(self) -> Iterator[tuple[str, object]]:
         """Yield those that belong to the program."""
         assert isinstance(self.contents, dict)
-        return (each for each in self.contents.items() if not _is_reserved(each[0]))
+        items = self.contents.items()
+        return (
+            each for each in items if type(each[1]) is FunctionType or not _is_reserved(each[0])
+        )
 
     def members(self) -> Iterable[object]:
         """Return their values."""

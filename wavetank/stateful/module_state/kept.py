@@ -20,7 +20,7 @@ T = TypeVar("T")
 
 _marked: list[object] = []
 
-_fixtures: list[Mapping[object, object]] = []
+_fixtures: list[Mapping[object, tuple[object, bool]]] = []
 
 
 def across_runs(value: T) -> T:
@@ -39,18 +39,28 @@ def across_runs(value: T) -> T:
     return value
 
 
-def keep_fixtures(values: Mapping[object, object]) -> None:
-    """Never restore what this mapping has at the time: the fixtures that outlast a test."""
+def note_fixtures(values: Mapping[object, tuple[object, bool]]) -> None:
+    """This mapping has the value of each present fixture, and whether that outlasts the test."""
     _fixtures[:] = [values]
 
 
+def fixture_values(*, are_wide: bool) -> list[object]:
+    """Return those that outlast the test, or the others."""
+    found = (each for fixtures in _fixtures for each in fixtures.values())
+    return [value for value, is_wide in found if is_wide == are_wide]
+
+
 class Kept:
-    """What is kept by now: ``objects`` by identity, and the ``names`` in each module."""
+    """What is kept by now: ``objects`` by identity, and the ``names`` in each module.
+
+    ``threads`` are the real ones that it has looked at.
+    """
 
     def __init__(self) -> None:
         self.names: defaultdict[int, set[str]] = defaultdict(set)
-        marked = (*_marked, *(value for each in _fixtures for value in each.values()))
-        found = [e for e in reachable(marked) if not issubclass(type(e), type | ModuleType)]
+        self.threads = set(sys._current_frames())
+        marked = (*reachable(_marked), *reachable(fixture_values(are_wide=True)))
+        found = [each for each in marked if not issubclass(type(each), type)]
         found += reachable(self._of_real_threads(), self._used_by)
         self.objects = {id(each): each for each in found if type(each) is not ModuleType}
 

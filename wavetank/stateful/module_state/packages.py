@@ -14,13 +14,15 @@ from pathlib import PurePath
 from types import ModuleType
 from typing import Any
 
-from wavetank.stateful.module_state.discovery import Discovery, Found, Variable, holder_of
+from wavetank.core.modules.imported_files import file_of_module
+from wavetank.stateful.module_state.discovery import Discovery, Found, Variable
 from wavetank.stateful.module_state.holders import (
-    CollectionHolder,
     Contents,
     Holder,
+    SetHolder,
 )
 from wavetank.stateful.module_state.process_holders import (
+    ArgumentsHolder,
     EnvironmentHolder,
     FolderHolder,
     LoggingHolder,
@@ -107,7 +109,9 @@ class Packages:
     def refresh(self) -> None:
         """Forget the objects of earlier tests, and add the new modules."""
         gone = [name for name, each in self._modules.items() if sys.modules.get(name) is not each]
-        changed = {each for each in self.by_name.values() if each.changes(is_thorough=True)}
+        packages = self.by_name.values()
+        holders = {holder for each in packages for holder, _ in each.changes(is_thorough=True)}
+        changed = {each for each in packages if not each.found.keys().isdisjoint(holders)}
         for name in gone:
             del self._modules[name]
             changed.update(each for each in self.by_name.values() if each.modules.pop(name, None))
@@ -118,11 +122,11 @@ class Packages:
         holders = [
             LoggingHolder(object()),
             FolderHolder(object()),
-            holder_of(CollectionHolder, sys.argv),
+            ArgumentsHolder(object()),
         ]
         if hasattr(os.environ, "_data"):  # else it is a mock
             holders.append(EnvironmentHolder(os.environ))
-        self.process.found = dict.fromkeys(holders, Variable("os", "environ", is_users=False))
+        self.process.found = dict.fromkeys(holders, Variable("", "the process", "", is_users=False))
         self.process.note_new_holders()
         self.process.changes(is_thorough=True)
 
@@ -162,9 +166,13 @@ class Packages:
         def owns(module: str) -> bool:
             return module in package.modules or module.partition(".")[0] == package.name
 
+        known = set(package.found)
         discovery = Discovery(package.found, self.foreign_to(is_users=package.is_users), owns)
         for name in modules:
             discovery.search_module(package.modules[name], name, is_users=package.is_users)
+        for holder in package.found.keys() - known:
+            if type(holder) is SetHolder and package.is_users:
+                holder.write(holder.contents)  # the first run then has the order of later ones
         package.note_new_holders()
 
 
@@ -179,6 +187,17 @@ def is_test_file(file: str) -> bool:
     """Return whether pytest would collect a file by default."""
     stem = PurePath(file).stem
     return stem.startswith("test_") or stem.endswith("_test")
+
+
+def is_test_code(module: str) -> bool:
+    """Return whether a module has tests, fixtures or their helpers, as opposed to the program."""
+    path = PurePath(file_of_module(module))
+    return (
+        is_test_file(path.name)
+        or path.stem == "conftest"
+        or path.parent.name == "tests"
+        or module.startswith("tests.")
+    )
 
 
 PACKAGES = Packages()

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import logging
 import os
+import sys
 from contextlib import suppress
 from typing import Any
 
@@ -87,3 +88,18 @@ class LoggingHolder(Holder):
         assert isinstance(present, dict)
         changed = (e for e in present.keys() | previous.keys() if present.get(e) != previous.get(e))
         return dict(saved) | {each: present.get(each, _UNCONFIGURED) for each in changed}
+
+
+class ArgumentsHolder(Holder):
+    """``sys.argv``."""
+
+    __slots__ = ()
+    has_plain_values = True
+
+    def read(self) -> Contents:
+        """Return them."""
+        return tuple(sys.argv)
+
+    def write(self, contents: Any) -> None:
+        """Replace them."""
+        sys.argv[:] = contents

@@ -8,6 +8,7 @@ import logging
 import socket
 import sys
 from _thread import LockType
+from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from threading import Thread
 from types import CodeType, FrameType, FunctionType, ModuleType, TracebackType
@@ -19,7 +20,7 @@ from wavetank.core.interception.connections import BufferedConnection
 T = TypeVar("T")
 
 MAX_FOLLOWED = 20_000
-"""Most objects that one search looks at."""
+"""Most objects that one search looks at besides its roots. The nearest come first."""
 
 TOOLS = frozenset(("wavetank", "hypothesis", "pytest", "_pytest", "pluggy", "xdist", "execnet"))
 """The packages that run the test. Their objects are no part of the program."""
@@ -72,10 +73,11 @@ def reachable(
 
     ``beyond`` returns what follows an object such as a function, at which the search would end.
     """
-    pending = list(roots)
+    pending = deque(roots)
+    most = MAX_FOLLOWED + len(pending)
     seen: dict[int, object] = {}
-    while pending and len(seen) < MAX_FOLLOWED:
-        value = pending.pop()
+    while pending and len(seen) < most:
+        value = pending.popleft()
         if id(value) in seen:
             continue
         seen[id(value)] = value

@@ -18,13 +18,37 @@ from typing import Any
 
 from wavetank.core.interception.patches import Patches
 from wavetank.core.interception.thread_state import real_thread_id
-from wavetank.stateful.module_state.discovery import Discovery, Found, Variable, known_holder
-from wavetank.stateful.module_state.holders import Contents, Holder, VariableHolder, changed_items
+from wavetank.core.modules.imported_files import file_of_module
+from wavetank.stateful.module_state.discovery import (
+    Discovery,
+    Found,
+    Variable,
+    is_users_class,
+    known_holder,
+)
+from wavetank.stateful.module_state.holders import (
+    AttributeHolder,
+    Contents,
+    Holder,
+    IterableHolder,
+    VariableHolder,
+    changed_items,
+)
 from wavetank.stateful.module_state.imports import Imports
 from wavetank.stateful.module_state.kept import Kept
-from wavetank.stateful.module_state.native_holders import TWINNED
-from wavetank.stateful.module_state.packages import PACKAGES, Change, Package, is_test_file
-from wavetank.stateful.module_state.references import holds_simulated_task
+from wavetank.stateful.module_state.native_holders import TWINNED, RandomHolder
+from wavetank.stateful.module_state.packages import (
+    PACKAGES,
+    Change,
+    Package,
+    is_test_code,
+    is_test_file,
+)
+from wavetank.stateful.module_state.references import (
+    holds_simulated_task,
+    module_of_class,
+    package_of_class,
+)
 from wavetank.stateful.user_code.call_sites import is_users_file
 
 FIRST_LOOKS = 30
@@ -45,10 +69,14 @@ class Look(Enum):
 
 
 class Savepoint:
-    """The ``contents`` that objects had at one moment, except for the ``shared`` ones."""
+    """The ``contents`` that objects had at one moment, except for the ``shared`` ones.
+
+    ``bodies`` has the memory of a process's collections, while another process is present.
+    """
 
     def __init__(self, shared: Container[Holder] = ()) -> None:
         self.contents: dict[Holder, Contents] = {}
+        self.bodies: dict[Holder, object] = {}
         self.shared = shared
 
 
@@ -56,7 +84,9 @@ class ModuleState:
     """The modules during one test. ``found`` has the holders that are restored.
 
     - ``identities``: those of their objects.
-    - ``twinned``: the locks and pools among them.
+    - ``twinned``, ``generators``, ``fakes``: the locks and pools among them, the user's instances
+      of ``Random``, and the fakes of the tests.
+    - ``is_single_run``: no later run could make up for a change that a quick look has missed.
     - ``added``: the holders of objects that the present run has put into modules.
     """
 
@@ -65,6 +95,9 @@ class ModuleState:
         self.found: Found = {}
         self.identities: set[int] = set()
         self.twinned: set[Holder] = set()
+        self.generators: set[Holder] = set()
+        self.fakes: set[Holder] = set()
+        self.is_single_run = False
         self.added = Package("", is_users=True)
         self.kept = Kept()
         self._active: list[Package] = []
@@ -72,7 +105,7 @@ class ModuleState:
         self._known_files: set[str] = set()
         self._first_looks = FIRST_LOOKS
         self.imports = Imports(self)
-        PACKAGES.process.found[self.imports.own] = Variable("sys", "modules", is_users=False)
+        PACKAGES.process.found[self.imports.own] = Variable("sys", "sys", "modules", is_users=False)
         PACKAGES.process.note_new_holders()
         self._activate_packages()
 
@@ -95,6 +128,10 @@ class ModuleState:
             self.identities.add(id(holder.target))
             if type(holder) in TWINNED:
                 self.twinned.add(holder)
+            elif type(holder) is RandomHolder and package.is_users:
+                self.generators.add(holder)
+            elif package.is_users and self.is_fake(holder):
+                self.fakes.add(holder)
 
     def busy_holders(self) -> Iterator[Holder]:
         """Yield those that are restored, and have changed at some time."""
@@ -128,9 +165,18 @@ class ModuleState:
         """Return whether an object outlasts the runs."""
         return id(holder.target) in self.kept.objects
 
-    def discovery(self, found: Found, **options: Any) -> Discovery:
-        """Return a search for the objects that a run has put into modules."""
-        return Discovery(found, PACKAGES.foreign_to(is_users=True), lambda _: False, **options)
+    def is_fake(self, holder: Holder) -> bool:
+        """Return whether an object has a class of the tests, and is in a module of the program."""
+        cls = type(holder.target)
+        variable = self.variable_of(holder)
+        if type(holder) is not AttributeHolder or variable is None or not is_users_class(cls):
+            return False
+        return is_test_code(module_of_class(cls)) and not is_test_code(variable.module)
+
+    def note_real_threads(self) -> None:
+        """Keep the objects of those that have started by now, such as in ``__init__``."""
+        if not sys._current_frames().keys() <= self.kept.threads:
+            self.kept = Kept()
 
     def watch_added(self, found: Found) -> None:
         """Compare these holders too, in place of those that were added before."""
@@ -152,14 +198,32 @@ class ModuleState:
         changes = self._changes(look)
         for holder, previous in changes:
             self._record(holder, previous)
+            if (variable := self.found.get(holder)) is not None and variable.is_users:
+                self._activate_registries(holder, previous)
         return changes
+
+    def _activate_registries(self, holder: Holder, previous: Contents) -> None:
+        """Restore a library that has registered a new object of the user's, as it does a metric."""
+        if not isinstance(previous, dict) or not isinstance(holder.contents, dict):
+            return
+        for value in changed_items(previous, holder.contents).values():
+            package = PACKAGES.by_name.get(package_of_class(type(value)))
+            if package is None or package.is_users or package in self._active:
+                continue
+            for other, earlier in package.changes(is_thorough=True):
+                self._record(other, earlier)
+            members = (each.contents for each in package.busy if isinstance(each.contents, dict))
+            if any(e is value for each in members for e in (*each, *each.values())):
+                self._activate(package)
 
     def _changes(self, look: Look) -> list[Change]:
         is_thorough = look is not Look.QUICK or self.is_new
         self._first_looks -= 1
         changes: list[Change] = []
         for package in (*(PACKAGES if look is Look.DORMANT_TOO else self._active), self.added):
-            is_small = package.is_users and package.size <= MAX_SMALL_PACKAGE
+            is_small = package.is_users and (
+                self.is_single_run or package.size <= MAX_SMALL_PACKAGE
+            )
             changes += package.changes(is_thorough=is_thorough or is_small)
         return changes
 
@@ -184,10 +248,20 @@ class ModuleState:
         """Undo the changes between a savepoint and the last look."""
         for holder, contents in list(savepoint.contents.items()):
             if self.variable_of(holder) is not None:
-                self.write(holder, contents)
+                self.write(holder, contents, savepoint.bodies.pop(holder, None))
                 del savepoint.contents[holder]
 
-    def write(self, holder: Holder, contents: Any) -> None:
+    def switch(self, left: Savepoint, entered: Savepoint) -> None:
+        """Restore the savepoint of a process, after the present one has got its own."""
+        for holder in {*self.busy_holders(), *self.added.busy}:
+            if not isinstance(holder, IterableHolder) or holder in left.shared:
+                continue
+            if (body := holder.take_body()) is not None:
+                left.bodies[holder] = body
+                entered.contents.setdefault(holder, holder.contents)
+        self.restore(entered)
+
+    def write(self, holder: Holder, contents: Any, body: object | None = None) -> None:
         """Replace the contents of a holder, except for what is kept."""
         if not holder.is_writable or self.is_kept(holder):
             return
@@ -196,7 +270,10 @@ class ModuleState:
             kept = self.kept.names.get(id(variables), ())
             contents = contents | {name: variables[name] for name in kept if name in variables}
         previous = holder.contents
-        holder.write(contents)
+        if body is not None and isinstance(holder, IterableHolder):
+            holder.put_body(body)
+        else:
+            holder.write(contents)
         holder.update()
         self._record(holder, previous)
 
@@ -211,8 +288,9 @@ class ModuleState:
                 self._record(holder, previous)
             for each in self._savepoints:
                 if holder in each.contents:
+                    each.bodies.pop(holder, None)
                     each.contents[holder] = holder.with_change(each.contents[holder], previous)
-                    _set_back(each.contents[holder], tasks, previous)
+                    set_back(each.contents[holder], tasks, previous)
         self.add_new_modules()
         self._search_members([holder for holder, _ in changes])
         self._activate_packages()
@@ -254,7 +332,8 @@ def variables_with_tasks(holder: Holder, earlier: Contents) -> list[Any]:
     return [key for key, value in changed.items() if holds_simulated_task(value)]
 
 
-def _set_back(contents: Any, keys: Iterable[Any], earlier: Any) -> None:
+def set_back(contents: Any, keys: Iterable[Any], earlier: Any) -> None:
+    """Give these keys of some contents their earlier values, or remove them."""
     for key in keys:
         if key in earlier:
             contents[key] = earlier[key]
@@ -269,7 +348,7 @@ def forget_tasks(state: ModuleState, savepoint: Savepoint) -> list[Variable]:
         variable = state.variable_of(holder)
         if variable is not None and (keys := variables_with_tasks(holder, earlier)):
             contents = dict(holder.contents)
-            _set_back(contents, keys, earlier)
+            set_back(contents, keys, earlier)
             state.write(holder, contents)
             variables.append(variable._replace(name=variable.name or str(keys[0])))
     return variables
@@ -293,10 +372,6 @@ def module_state() -> Iterator[ModuleState]:
         yield state
 
 
-def _file_of(module: str) -> str:
-    return str(getattr(sys.modules.get(module), "__dict__", {}).get("__file__"))
-
-
 def files_of_class(cls: type) -> list[str]:
     """Return the files that define a class and its bases."""
-    return [_file_of(each.__module__) for each in cls.__mro__]
+    return [file_of_module(each.__module__) for each in cls.__mro__]

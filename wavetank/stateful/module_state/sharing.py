@@ -8,19 +8,25 @@ divided. Each client has its own contents for everything else.
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator
 from functools import partial
 from threading import Thread
 from traceback import walk_stack
 from types import CellType, FrameType, FunctionType, MethodType, ModuleType
 from typing import Any
 
-from wavetank.stateful.module_state.discovery import Found, Variable, is_users_class
+from wavetank.stateful.module_state.discovery import Discovery, Found, Variable, is_users_class
 from wavetank.stateful.module_state.holders import Holder
+from wavetank.stateful.module_state.kept import fixture_values
 from wavetank.stateful.module_state.native_holders import CACHE_TYPE
-from wavetank.stateful.module_state.packages import is_test_file
-from wavetank.stateful.module_state.references import is_in_use, package_of_class, reachable
-from wavetank.stateful.module_state.savepoints import ModuleState, files_of_class
+from wavetank.stateful.module_state.packages import PACKAGES, is_test_code
+from wavetank.stateful.module_state.references import (
+    is_in_use,
+    module_of_class,
+    package_of_class,
+    reachable,
+)
+from wavetank.stateful.module_state.savepoints import ModuleState
 from wavetank.stateful.user_code.call_sites import is_users_file
 
 _CONTAINERS = ("builtins", "collections", "queue", "threading", "types", "asyncio")
@@ -35,15 +41,15 @@ class AddedObjects:
     def __init__(self, state: ModuleState) -> None:
         self.in_use: dict[int, Variable] = {}
         self._threads: set[int] = set()
-        found = _Without(state.found)
-        discovery = state.discovery(found, enters=self._enters)
+        self.found: Found = {}
+        foreign = PACKAGES.foreign_to(is_users=True)
+        discovery = Discovery(self.found, foreign, lambda _: False, self._enters, state.found)
         for holder in state.busy_holders():
             if holder.has_plain_values:
                 continue
             variable = state.found[holder]
             if variable.unit is None or self._enters(variable.unit, variable):
                 discovery.search_members(holder, variable)
-        self.found: Found = dict(found)
         for holder in self.found:
             holder.update()
         state.watch_added(self.found)
@@ -61,17 +67,6 @@ class AddedObjects:
         return id(unit) not in self.in_use or (variable.is_users and _is_container(unit))
 
 
-class _Without(Found):
-    """New holders. It also claims to have the ``known`` ones, so that a search ends at those."""
-
-    def __init__(self, known: Found) -> None:
-        super().__init__()
-        self._known = known
-
-    def __contains__(self, holder: object) -> bool:
-        return holder in self._known or super().__contains__(holder)
-
-
 def _is_container(value: object) -> bool:
     return package_of_class(type(value)) in _CONTAINERS
 
@@ -79,28 +74,25 @@ def _is_container(value: object) -> bool:
 class Sharing:
     """The holders that clients share. It is a container of those.
 
-    The clients get their ``functions``, and the ``attributes`` of the machine. ``frames`` are those
-    of the user's, innermost first, of which the procedure has the first ``own_frames``.
+    They get the objects that are ``passed`` to them, even from a module. Of the ``created`` ones,
+    they get those that the run has put into a module.
     """
 
     def __init__(
-        self,
-        state: ModuleState,
-        functions: Iterable[object],
-        attributes: Iterable[object],
-        frames: Sequence[FrameType],
-        own_frames: int,
+        self, state: ModuleState, passed: Iterable[object], created: Iterable[object]
     ) -> None:
         self._state = state
         self.added = AddedObjects(state)
-        older = state.identities
-        given = [*attributes, *(value for each in functions for value in _arguments_of(each))]
-        given += (e for each in frames[own_frames:] for e in _locals_of(each) if _is_tests_own(e))
-        created = (value for each in frames[:own_frames] for value in _locals_of(each))
-        given += (each for each in created if id(each) not in older and _is_tests_own(each))
-        roots = [each for each in given if id(each) not in older or not _is_code(each)]
-        found = list(reachable(roots, _closure_of, lambda value: id(value) in older))
-        found += reachable(each for each in found if id(each) in older)
+        added = {id(each.target) for each in self.added.found}
+
+        def is_in_module(value: object) -> bool:
+            return id(value) in state.identities or id(value) in added
+
+        roots = [each for each in passed if not (_is_code(each) and is_in_module(each))]
+        roots += (each for each in created if id(each) not in state.identities)
+        roots += (e.target for e in (*state.fakes, *self.added.found) if state.is_fake(e))
+        found = list(reachable(roots, _closure_of, is_in_module))
+        found += reachable(filter(is_in_module, found))
         self._given = {id(each): each for each in found if not _is_code(each)}
 
     def __contains__(self, holder: object) -> bool:
@@ -132,8 +124,13 @@ def sharing_of_test(
     attributes = [value for each in spaces for name, value in each.items() if name[:2] != "__"]
     stack = [frame for frame, _ in walk_stack(sys._getframe())]
     inner = stack[: stack.index(runner)] if runner in stack else []
-    frames = [each for each in stack if is_users_file(each.f_code.co_filename)]
-    return Sharing(state, functions, attributes, frames, sum(each in inner for each in frames))
+    passed = [*attributes, *(value for each in functions for value in _arguments_of(each))]
+    passed += filter(_is_tests_own, fixture_values(are_wide=False))
+    created: list[object] = []
+    for frame in stack:
+        if is_users_file(frame.f_code.co_filename):
+            (created if frame in inner else passed).extend(filter(_is_tests_own, _locals_of(frame)))
+    return Sharing(state, passed, created)
 
 
 def _locals_of(frame: FrameType) -> list[object]:
@@ -164,5 +161,5 @@ def _closure_of(value: Any) -> Iterable[object]:
 def _is_tests_own(value: object) -> bool:
     """Return whether a variable may have a fake or a record, and no object of the program."""
     cls = type(value)
-    is_fake = is_users_class(cls) and is_test_file(files_of_class(cls)[0])
+    is_fake = is_users_class(cls) and is_test_code(module_of_class(cls))
     return is_fake or "<locals>" in cls.__qualname__ or _is_container(value)

@@ -5,17 +5,19 @@ from __future__ import annotations
 import ast
 from collections.abc import Iterable
 from functools import lru_cache
-from pathlib import PurePath
 
+from wavetank.core.modules.imported_files import file_of_module
 from wavetank.stateful.module_state.discovery import Variable
 from wavetank.stateful.user_code.user_source import parse_file
 
 
 def describe_asserted_variable(changed: Iterable[Variable], test_file: str) -> str:
-    """Return a warning if an assertion in the file names one of these variables, or else ""."""
-    own_prefix = f"{PurePath(test_file).stem}."
-    for name in sorted(str(each).removeprefix(own_prefix) for each in changed):
-        if test_file and name in _asserted_names(parse_file(test_file)):
+    """Return a warning if an assertion there or in its module names one of these, or else ""."""
+    for variable in sorted(changed, key=str):
+        own_file = file_of_module(variable.module)
+        name = str(variable).removeprefix(f"{variable.module.rpartition('.')[2]}.")
+        is_read_there = bool(own_file) and name in _asserted_names(parse_file(own_file))
+        if is_read_there or (test_file and str(variable) in _asserted_names(parse_file(test_file))):
             return (
                 f"has clients that change {name}, which an assertion reads; each client is a "
                 "process with its own copy, so to share it, create it in the procedure and pass it"

@@ -54,5 +54,6 @@ def run_exit_handlers(process: Process) -> None:
     """Run them, the last one first. As in a thread, an exception fails the test."""
     __tracebackhide__ = True
     while process.exit_handlers:
+        process.has_run_exit_handler = True
         with suppress(SystemExit):
             process.exit_handlers.pop()[1]()

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any
 
 from wavetank.core.interception.built_ins import BuiltInFunction, original_function
 from wavetank.core.interception.patches import Patches
-from wavetank.core.modules.frames import module_of
+from wavetank.core.modules.frames import module_of, package_of
 from wavetank.stateful.calls.processes.processes import Process
 
 if TYPE_CHECKING:
@@ -38,7 +38,7 @@ def patch_identity(runtime: Runtime) -> None:
         present = runtime.processes.present
         if caller is None or not present.number or _GET_PID.real() != real_pid:
             return None
-        if not runtime.controls(caller):
+        if not runtime.controls(caller) or package_of(caller) == "psutil":  # it reads /proc
             return None
         readers.update(_importing_modules(caller))
         return present

@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
+import linecache
 import os
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from math import inf
+from random import Random
 from typing import Any, TypeVar
 
 from attrs import define, field
 
 from wavetank.core.interception.randomness import Randomness
+from wavetank.core.modules.imported_files import file_of_module
 from wavetank.stateful.module_state.discovery import Variable
 from wavetank.stateful.module_state.holders import Holder, VariableHolder, changed_items
 from wavetank.stateful.module_state.native_holders import TWINNED, LockHolder, PoolHolder
@@ -48,6 +51,7 @@ class Process:
     raised: BaseException | None = None
     exit_handlers: list[tuple[object, Callable[[], object]]] = field(factory=list)
     resources: dict[object, Callable[[], object]] = field(factory=dict)
+    has_run_exit_handler: bool = False
     is_alive: bool = True
 
     @property
@@ -94,16 +98,17 @@ class Processes:
 
     def begin(self, surviving: Callable[[], Sharing] | None) -> None:
         """Start the procedure. If it will be killed, ``surviving`` returns what that leaves."""
+        self.modules.note_real_threads()
         self.modules.look(Look.THOROUGH if surviving else Look.QUICK)
         self._start = self.modules.save(surviving() if surviving else ())
         self.procedure = Process(0)
         self.present = self.procedure
 
     def end(self, *, is_killed: bool, has_had_tasks: bool) -> None:
-        """End it. Only a kill undoes its changes, since the next rule may need them."""
+        """End it. The next rule may need its changes, unless a kill or ``atexit`` voids them."""
         self.join()
         self.procedure.end()
-        if is_killed:
+        if is_killed or self.procedure.has_run_exit_handler:
             self.modules.look(Look.THOROUGH)
             self._ended_modules.append(ended := self.modules.save())
             self.modules.restore(self._start)
@@ -151,6 +156,11 @@ class Processes:
         modules = self.modules.save(self._fork.shared, like=self._fork)
         process = self.clients[number] = Process(number, FIRST_PROCESS_ID + len(self._started))
         process.modules = modules
+        for each in self.modules.generators:
+            if each not in modules.shared and _has_no_seed(self.modules.found[each].module):
+                modules.contents[each] = Random(
+                    f"{process.pid} {self.modules.found[each]}"
+                ).getstate()
         self._started.append(process)
         return process
 
@@ -190,7 +200,7 @@ class Processes:
                 self._note_change(left.number, holder, previous)
         left.modules = self.modules.save(self._fork.shared)
         self.present = process
-        self.modules.restore(process.modules)
+        self.modules.switch(left.modules, process.modules)
         self.modules.release(process.modules)
         self.randomness.use(str(process.pid or ""))
 
@@ -248,6 +258,11 @@ class Processes:
     def is_modules_lock(self, lock: object) -> bool:
         """Return whether a lock outlasts the run, in a module that is restored."""
         return self.modules.has(LockHolder, lock)
+
+
+def _has_no_seed(module: str) -> bool:
+    """Return whether a module creates a ``Random`` whose values differ in each real process."""
+    return "Random()" in "".join(linecache.getlines(file_of_module(module)))
 
 
 def _changed_variables(holder: Holder, variable: Variable, previous: Any) -> Iterable[Variable]:

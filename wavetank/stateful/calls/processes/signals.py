@@ -12,9 +12,11 @@ import sys
 import threading
 from collections.abc import Callable
 from errno import EINVAL, ESRCH
+from functools import partial
 from math import ceil, inf
 from typing import TYPE_CHECKING, Any
 
+from wavetank.core.interception.built_ins import BuiltInFunction, original_function
 from wavetank.core.interrupts.deadlines import ALARM_SIGNALS
 from wavetank.core.interrupts.signals import STOP_SIGNALS
 from wavetank.stateful.calls.processes.processes import Process
@@ -32,6 +34,19 @@ _STOPPING = ("SIGSTOP", "SIGTSTP", "SIGTTIN", "SIGTTOU")
 
 _BUILT_IN = sys.modules["_signal"]
 """Patching this also reaches ``from signal import signal``."""
+
+
+_NAMES = {
+    sys.modules[os.name]: ("kill", "killpg"),
+    _BUILT_IN: ("raise_signal", "pthread_kill", "alarm", "setitimer", "getitimer", "pause"),
+}
+
+_FUNCTIONS = {
+    name: BuiltInFunction(original_function(module, name))
+    for module, names in _NAMES.items()
+    for name in names
+    if hasattr(module, name)
+}
 
 
 def name_of(number: int) -> str:
@@ -58,16 +73,18 @@ class Signals:
         """Patch them until the procedure ends."""
         patches = self._runtime.patches
         patches.replace(_BUILT_IN, signal=self._set_handler, getsignal=self._get_handler)
-        patches.replace(os, kill=self._kill, killpg=self._kill_group)
-        patches.replace(
-            signal,
-            raise_signal=self._raise,
-            pthread_kill=self._kill_thread,
-            alarm=self._set_alarm,
-            setitimer=self._set_timer,
-            getitimer=self._get_timer,
-            pause=self._pause,
-        )
+        replacements = {
+            "kill": self._kill,
+            "killpg": self._kill_group,
+            "raise_signal": self._raise,
+            "pthread_kill": self._kill_thread,
+            "alarm": self._set_alarm,
+            "setitimer": self._set_timer,
+            "getitimer": self._get_timer,
+            "pause": self._pause,
+        }
+        for name, function in _FUNCTIONS.items():
+            patches.redirect(function, partial(replacements[name], function.real))
         patches.replace(
             asyncio.SelectorEventLoop,
             add_signal_handler=self._add_to_loop,
@@ -79,7 +96,8 @@ class Signals:
         return self._runtime.processes.present
 
     def _is_simulated(self) -> bool:
-        return os.getpid() == self._real_pid and self._runtime.controls(sys._getframe(2))
+        caller = sys._getframe(1).f_back
+        return bool(caller and os.getpid() == self._real_pid and self._runtime.controls(caller))
 
     # Handlers.
 
@@ -166,9 +184,7 @@ class Signals:
         if name_of(number) in _STOPPING and number not in process.handlers:
             self._runtime.refuse(f"sends {name_of(number)}, which is not simulated; use a pause")
         if number == signal.SIGINT and not process.number and number not in process.handlers:
-            _BUILT_IN.raise_signal(
-                number
-            )  # like Ctrl-C, it would raise KeyboardInterrupt in the test
+            _FUNCTIONS["raise_signal"].real(number)  # its KeyboardInterrupt would end the test
         elif number and handler_of(process, number) != signal.SIG_IGN:
             process.signals.append(number)
             self._runtime.note_signal(process)

@@ -1,4 +1,4 @@
-"""Tells the searches which objects belong to fixtures that outlast a test."""
+"""Tells the searches which objects belong to fixtures."""
 
 from __future__ import annotations
 
@@ -10,11 +10,11 @@ import pytest
 _KEPT = "wavetank.stateful.module_state.kept"
 
 
-class WiderFixtures:
-    """A plugin. No run restores the values of these fixtures, even if a module holds them too."""
+class FixtureValues:
+    """A plugin. Clients share a fixture's fakes, and no run restores the value of a wider one."""
 
     def __init__(self) -> None:
-        self._values: dict[object, object] = {}
+        self._values: dict[object, tuple[object, bool]] = {}
 
     @pytest.hookimpl(wrapper=True)
     def pytest_fixture_setup(
@@ -22,13 +22,12 @@ class WiderFixtures:
     ) -> Generator[None, object, object]:
         """Keep the value until the fixture is torn down."""
         value = yield
-        if request.scope != "function":
-            self._values[fixturedef] = value
-            request.addfinalizer(lambda: self._values.pop(fixturedef, None))
+        self._values[fixturedef] = value, request.scope != "function"
+        request.addfinalizer(lambda: self._values.pop(fixturedef, None))
         return value
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtest_call(self) -> None:
         """A test without a machine must not wait for their import."""
         if _KEPT in sys.modules:
-            sys.modules[_KEPT].keep_fixtures(self._values)
+            sys.modules[_KEPT].note_fixtures(self._values)
