@@ -18,6 +18,7 @@ from grpc import insecure_channel
 from tests.stateful.concurrency import machines
 from tests.stateful.concurrency.machines import brief, failure_of, interruptions, summary_of
 from tests.stateful.libraries.machines import Etcd, encoded, request
+from tests.support.budgets import limit_search
 from wavetank.core.errors import BadInput
 from wavetank.report.terminal import format_steps
 
@@ -58,8 +59,9 @@ def test_the_with_statement_of_etcd3gw_goes_on_without_the_lock():
     assert "etcd.put(balance=10) -> OK at revision" in calls
 
 
-def test_its_lock_excludes_unless_a_pause_outlasts_the_lease():
+def test_its_lock_excludes_unless_a_pause_outlasts_the_lease(monkeypatch):
     assert "schedules" in summary_of(two_deposits(after_acquiring, pause=0), Etcd)
+    limit_search(monkeypatch, 15_000)  # the pauses come after the switches
     with pytest.raises((AssertionError, etcd3gw.exceptions.Etcd3Exception)) as caught:
         summary_of(two_deposits(after_acquiring), Etcd)
     assert "which outlasts lease" in brief(caught.value.wavetank_trace, "Cause")

@@ -324,8 +324,11 @@ class Runtime(ExitStack):
         self._rule_run.note_wait(caller)
         self.note_work(THREAD_COST)
         self._rule_run.log.has_threads = True
+        origin = self.origin(caller)
+        # The thread ends with this run, so the variables that lead to it must not outlast that.
+        self.processes.modules.note_files(each.file for each in origin.stack)
         with self._rule_run.halting:
-            scheduler.start_thread(thread, run, self.origin(caller), end_early)
+            scheduler.start_thread(thread, run, origin, end_early)
 
     # Connections.
 

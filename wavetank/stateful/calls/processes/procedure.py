@@ -55,7 +55,7 @@ class ProcedureProcess:
         self.is_alive = False
         self.is_killed = False
         modules = patches.enter_context(running_procedure())
-        modules.note_files(files_of_class(type(execution.machine)))
+        modules.note_files([rule_run.file, *files_of_class(type(execution.machine))])
         seed = len(execution.calls.procedures) - 1  # each earlier one has had other random values
         self._processes = Processes(modules, patches.enter_context(repeatable_randomness(seed)))
         self.runtime = Runtime(execution, rule_run, self._processes)
