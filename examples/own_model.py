@@ -38,7 +38,7 @@ class Lease:
 
     states: FrozenMap[Candidate, str]
 
-    def where(self, who: Candidate, state: str) -> Transition["Lease"]:
+    def where(self, who: Candidate, state: str) -> Transition[Lease]:
         return Transition(Lease(self.states.set(who, state)))
 
 

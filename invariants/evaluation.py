@@ -14,7 +14,7 @@ from __future__ import annotations
 from collections.abc import Callable, Container, Generator, Hashable, Iterable, Mapping
 from itertools import groupby
 from operator import itemgetter
-from typing import Any, TypeAlias
+from typing import Any
 
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.invariants.statements import (
@@ -40,10 +40,10 @@ NamedValues = FrozenMap[str, Hashable]
 """The values of ghost variables, or the states of monitors, by name."""
 
 
-EvidenceList: TypeAlias = list[tuple[Invariant, str]]
+type EvidenceList = list[tuple[Invariant, str]]
 """Evidence as (invariant, message) pairs. The messages of one invariant are adjacent."""
 
-MonitorDeliveries: TypeAlias = tuple[
+type MonitorDeliveries = tuple[
     tuple[
         Invariant, str, Hashable, Callable[..., Any], str | None, tuple[str, ...], tuple[int, ...]
     ],
@@ -223,7 +223,7 @@ def run_monitors(
     observed: tuple[Observation, ...],
     ghost_history: list[NamedValues],
     progress: list[Any],
-) -> Generator[str, None, None]:
+) -> Generator[str]:
     """Feed a step's observations to the history monitors, and yield their evidence.
 
     ``ghost_history`` holds the ghost variables before each observation. ``progress`` is set to the

@@ -21,7 +21,7 @@ Its value must be immutable and small, because a state-space search stores it wi
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from attrs import evolve, frozen
 
@@ -29,11 +29,9 @@ from wavetank.invariants.topics import NO_FILTER, Only, build_exact_filter
 from wavetank.invariants.validation import describe_function, with_usage_hint
 from wavetank.model.frozen_map import FrozenMap
 
-V = TypeVar("V", bound=Hashable)
-
 
 @frozen(eq=False)
-class Ghost(Generic[V]):
+class Ghost[V: Hashable]:
     """The declaration of a ghost variable.
 
     - ``name``: the name of its function, unique among the ghost variables of one checker.
@@ -68,7 +66,7 @@ class Ghost(Generic[V]):
 
 
 @with_usage_hint('"kube", start=lambda cluster: 0')
-def ghost(
+def ghost[V: Hashable](
     component: str,
     *,
     start: Callable[[Any], V],
@@ -95,7 +93,7 @@ def ghost(
     return declare
 
 
-def with_qualified_name(declared: Ghost[V]) -> Ghost[V]:
+def with_qualified_name[V: Hashable](declared: Ghost[V]) -> Ghost[V]:
     """Give a built-in ghost variable a name that no user's function can have.
 
     Each new one needs this, because a user's ghost variable may already have its plain name.

@@ -11,7 +11,7 @@ from collections.abc import Callable, Container, Iterable, Sequence
 from functools import cache
 from keyword import iskeyword
 from operator import attrgetter, is_
-from typing import Any, TypeVar
+from typing import Any
 
 from wavetank.model.frozen_map import FrozenMap, diff_entries
 from wavetank.model.memo_table import MemoTable
@@ -22,12 +22,10 @@ if all its items are the same objects as before.
 """
 
 
-P = TypeVar("P", bound=Projection)
-
 _IndexedViews = tuple[tuple[int, Projection], ...]
 
 
-def depends_on(*fields: str) -> Callable[[P], P]:
+def depends_on[P: Projection](*fields: str) -> Callable[[P], P]:
     """Declare the only fields that a projection reads, so that it is skipped while they stay."""
 
     def declare(view: P) -> P:
@@ -55,7 +53,7 @@ def _cached_attrgetter(paths: tuple[str, ...]) -> Projection:
     return attrgetter(*paths)
 
 
-def with_combined_dependencies(view: P, parts: Iterable[Projection]) -> P:
+def with_combined_dependencies[P: Projection](view: P, parts: Iterable[Projection]) -> P:
     """Declare that a view reads only what ``parts`` read, provided that all of that is known."""
     read = [fields_read(each) for each in parts]
     return depends_on(*set().union(*read))(view) if all(read) else view
@@ -152,7 +150,7 @@ class StepDiff:
                 if new is not old and not (
                     type(new) is tuple is type(old)
                     and len(new) == len(old)
-                    and all(map(is_, old, new))
+                    and all(map(is_, old, new, strict=False))
                 ):
                     now[index] = new
                     changed |= 1 << index

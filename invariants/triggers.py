@@ -27,17 +27,17 @@ A trigger should state the cause, not the symptom, or it also excuses the bugs w
 from __future__ import annotations
 
 from collections.abc import Callable, Container, Hashable, Iterable
-from typing import Any, TypeAlias
+from typing import Any
 
 from wavetank.invariants.ghosts import Ghost
 from wavetank.invariants.statements import MessageWithFacts, facts_of
 from wavetank.invariants.topics import NO_FILTER, Only, build_exact_filter
 from wavetank.invariants.validation import describe_function
 
-TriggerResult: TypeAlias = bool | Iterable[Hashable] | None
+type TriggerResult = bool | Iterable[Hashable] | None
 """The result of a trigger's predicate: True for the whole run, or the affected subjects."""
 
-ExcusedSubjects: TypeAlias = bool | frozenset[Hashable]
+type ExcusedSubjects = bool | frozenset[Hashable]
 """The value of a trigger: True for the whole run, or the subjects for which it has fired."""
 
 

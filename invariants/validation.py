@@ -29,10 +29,7 @@ from itertools import pairwise
 from pathlib import PurePath
 from traceback import extract_tb, walk_tb
 from types import CodeType
-from typing import Any, ParamSpec, TypeVar
-
-P = ParamSpec("P")
-R = TypeVar("R")
+from typing import Any
 
 MAX_EVIDENCE_MESSAGES = 10_000
 """Maximum number of messages per evaluation. An invariant that yields more is assumed to loop."""
@@ -50,7 +47,9 @@ class InvalidInvariantError(Exception):
     """
 
 
-def with_usage_hint(example: str, note: str = "") -> Callable[[Callable[P, R]], Callable[P, R]]:
+def with_usage_hint[**P, R](
+    example: str, note: str = ""
+) -> Callable[[Callable[P, R]], Callable[P, R]]:
     """Make a decorator factory raise a ``TypeError`` that shows ``example`` if it is misused."""
 
     def decorate(factory: Callable[P, R]) -> Callable[P, R]:

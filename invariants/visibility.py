@@ -17,13 +17,11 @@ from collections.abc import Iterator, Mapping
 from functools import partial
 from operator import attrgetter
 from types import CodeType, FunctionType, MethodType, ModuleType
-from typing import Any, TypeVar
+from typing import Any
 
 from attrs import astuple
 
 from wavetank.model.stored_names import stored_name
-
-T = TypeVar("T")
 
 PRIVATE_KUBERNETES_NAMES = frozenset(
     {
@@ -62,7 +60,7 @@ _verified_values: dict[frozenset[str], dict[int, object]] = {}
 """By set of private names, the values that are known to reach none of them, by id."""
 
 
-def mark_as_public(reader: T) -> T:
+def mark_as_public[T](reader: T) -> T:
     """Mark a function or ghost that reads private state, but returns only public facts."""
     public_facts[id(reader)] = reader
     return reader

@@ -9,7 +9,7 @@ from __future__ import annotations
 from bisect import bisect_left, bisect_right
 from collections.abc import ItemsView, Iterator, Mapping, ValuesView
 from itertools import chain, islice
-from typing import Any, Generic, TypeVar
+from typing import Any, TypeVar
 
 K = TypeVar("K")
 V = TypeVar("V")
@@ -27,7 +27,7 @@ Adjacent chunks with at most this many in total are merged.
 """
 
 
-def insert_sorted(entries: Mapping[K, V], key: K, value: V) -> dict[K, V]:
+def insert_sorted[K, V](entries: Mapping[K, V], key: K, value: V) -> dict[K, V]:
     """Return a copy of a sorted dict with a new key inserted in order."""
     pairs = iter(entries.items())
     result = dict(islice(pairs, count_keys_before(entries, key)))
@@ -36,12 +36,12 @@ def insert_sorted(entries: Mapping[K, V], key: K, value: V) -> dict[K, V]:
     return result
 
 
-def count_keys_before(entries: Mapping[K, Any], key: K) -> int:
+def count_keys_before[K](entries: Mapping[K, Any], key: K) -> int:
     """Return the number of keys in a sorted dict that are smaller than ``key``."""
     return bisect_left(list(entries), key)  # type: ignore[call-overload, no-any-return]
 
 
-class Chunk(Generic[K, V]):
+class Chunk[K, V]:
     """A non-empty run of adjacent entries in key order, with the cached sum of their hashes."""
 
     __slots__ = ("_total", "entries")
@@ -57,7 +57,7 @@ class Chunk(Generic[K, V]):
         return self._total
 
 
-class ChunkedMap(Mapping[K, V], Generic[K, V]):
+class ChunkedMap[K, V](Mapping[K, V]):
     """A sorted mapping stored in ``chunks``; ``firsts`` holds the first key of each chunk."""
 
     __slots__ = ("_size", "chunks", "firsts")

@@ -13,19 +13,17 @@ from collections.abc import Callable
 from functools import cache
 from operator import attrgetter
 from types import MemberDescriptorType
-from typing import Any, TypeAlias, TypeVar
+from typing import Any, TypeAlias
 
 import attrs
 
 from wavetank.model.values import WRITABLE_COPIERS
 
-T = TypeVar("T")
-
 _new, _set = object.__new__, object.__setattr__
 _get_copier = WRITABLE_COPIERS.get
 
 
-def evolve(value: T, /, **changes: Any) -> T:
+def evolve[T](value: T, /, **changes: Any) -> T:
     """Return a copy of ``value`` with fields changed. Raises ``TypeError`` for an unknown field."""
     cls: Any = type(value)
     copier = _get_copier(cls)

@@ -10,7 +10,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from inspect import isgeneratorfunction
-from typing import Any, Protocol, TypeVar
+from typing import Any, Protocol
 
 from wavetank.model.evolve import evolve
 from wavetank.model.fault_impact import Impact, impact_of
@@ -109,9 +109,6 @@ class HasFaults(Protocol):
     def faults(self) -> Faults: ...
 
 
-W = TypeVar("W", bound=HasFaults)
-
-
 @frozen(eq=False)
 class FaultStep:
     """The step of a fault's rule: it has the ``effect``, and spends the budget ``fault``.
@@ -135,7 +132,7 @@ class FaultStep:
         return Transition(evolve(done.state, faults=faults), done.observed)
 
 
-def fault_rule(
+def fault_rule[W: HasFaults](
     fault: str,
     action: type[Action],
     step: Callable[[W, Any], Transition[W] | Steps[W]],

@@ -10,15 +10,13 @@ from __future__ import annotations
 from bisect import bisect_right
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from itertools import chain, islice
-from typing import Any, Generic, TypeVar, overload
-
-T = TypeVar("T")
+from typing import Any, overload
 
 _CHUNK_SIZE = 128
 """Number of items in a full chunk."""
 
 
-class _Chunk(Generic[T]):
+class _Chunk[T]:
     """A run of adjacent items, with the lazily computed sum of their hashes."""
 
     __slots__ = ("_terms", "_total", "items")
@@ -41,7 +39,7 @@ class _Chunk(Generic[T]):
         return self._total
 
 
-class FrozenList(Sequence[T], Generic[T]):
+class FrozenList[T](Sequence[T]):
     """A hashable sequence with cheap :meth:`extend`, :meth:`since` and :meth:`drop`.
 
     Items must be hashable for ``hash`` to work. A slice is a tuple.
@@ -202,7 +200,7 @@ class FrozenList(Sequence[T], Generic[T]):
         return f"FrozenList({tuple(self)!r})"
 
 
-def _split_into_chunks(items: tuple[T, ...]) -> tuple[_Chunk[T], ...]:
+def _split_into_chunks[T](items: tuple[T, ...]) -> tuple[_Chunk[T], ...]:
     return tuple(
         _Chunk(items[start : start + _CHUNK_SIZE]) for start in range(0, len(items), _CHUNK_SIZE)
     )

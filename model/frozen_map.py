@@ -52,7 +52,7 @@ def _reject_mutation(self: Any, *_: Any) -> NoReturn:
     )
 
 
-class FrozenMap(Generic[K, V], _Table[K, V]):
+class FrozenMap(Generic[K, V], _Table[K, V]):  # noqa: UP046 - Generic has to come first
     """A hashable mapping, iterated in ascending key order.
 
     Keys must be comparable with each other; values must be hashable for ``hash`` to work.
@@ -200,7 +200,9 @@ _MAX_HISTORY_LENGTH = 32
 """Maximum number of updates in a map's history."""
 
 
-def _record_update(before: FrozenMap[K, V], key: K, after: FrozenMap[K, V]) -> FrozenMap[K, V]:
+def _record_update[K, V](
+    before: FrozenMap[K, V], key: K, after: FrozenMap[K, V]
+) -> FrozenMap[K, V]:
     """Record that ``after`` was derived from ``before`` by changing ``key``, and return it."""
     history = before._way
     if history is None or history[2] == _MAX_HISTORY_LENGTH:
@@ -209,7 +211,9 @@ def _record_update(before: FrozenMap[K, V], key: K, after: FrozenMap[K, V]) -> F
     return after
 
 
-def _changed_keys_from_history(before: FrozenMap[K, V], after: FrozenMap[K, V]) -> set[K] | None:
+def _changed_keys_from_history[K, V](
+    before: FrozenMap[K, V], after: FrozenMap[K, V]
+) -> set[K] | None:
     """Return the keys changed between two maps, or None if the history does not connect them."""
     start, history = before._way, after._way
     keys: set[K] = set()
@@ -227,7 +231,7 @@ _writable: Any = _Table
 _dict_delitem: Any = dict.__delitem__
 
 
-def _new_small_map(entries: Mapping[K, V]) -> FrozenMap[K, V]:
+def _new_small_map[K, V](entries: Mapping[K, V]) -> FrozenMap[K, V]:
     """Return a new small map of sorted entries. The caller may modify it until it is shared."""
     result = _writable()
     result |= entries
@@ -235,7 +239,7 @@ def _new_small_map(entries: Mapping[K, V]) -> FrozenMap[K, V]:
     return result  # type: ignore[no-any-return]
 
 
-def _from_sorted_entries(in_order: dict[K, V]) -> FrozenMap[K, V]:
+def _from_sorted_entries[K, V](in_order: dict[K, V]) -> FrozenMap[K, V]:
     """Build a map from entries that are in key order."""
     return (
         _new_small_map(in_order)
@@ -345,7 +349,7 @@ class _ChunkedFrozenMap(FrozenMap[K, V]):
 
 
 @memoize_last_call
-def _memoized_diff(
+def _memoized_diff[K, V](
     before: FrozenMap[K, V], after: FrozenMap[K, V]
 ) -> tuple[EntryChange[K, V], ...]:
     """Compute :meth:`FrozenMap.changes_from`; memoized because several callers diff each step."""
@@ -357,7 +361,7 @@ def _memoized_diff(
 
 
 @memoize_recent_calls(16)
-def _diff_without_history(
+def _diff_without_history[K, V](
     before: FrozenMap[K, V], after: FrozenMap[K, V]
 ) -> tuple[EntryChange[K, V], ...]:
     """Compare the entries. One step may change several maps, which each caller diffs in turn."""
@@ -369,7 +373,7 @@ def _diff_without_history(
     return tuple(sorted(found, key=itemgetter(0)))
 
 
-def diff_entries(before: Mapping[K, V], after: Mapping[K, V]) -> Iterator[EntryChange[K, V]]:
+def diff_entries[K, V](before: Mapping[K, V], after: Mapping[K, V]) -> Iterator[EntryChange[K, V]]:
     """Yield (key, old value, new value) for values that are not identical; None means absent."""
     for key, value in after.items():
         old = before.get(key)

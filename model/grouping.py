@@ -3,13 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from typing import TypeVar
-
-K = TypeVar("K")
-T = TypeVar("T")
 
 
-def group_pairs(pairs: Iterable[tuple[K, T]]) -> dict[K, list[T]]:
+def group_pairs[K, T](pairs: Iterable[tuple[K, T]]) -> dict[K, list[T]]:
     """Return the values of each key. Keys and values keep the order in which they come."""
     groups: dict[K, list[T]] = {}
     for key, value in pairs:
@@ -17,6 +13,6 @@ def group_pairs(pairs: Iterable[tuple[K, T]]) -> dict[K, list[T]]:
     return groups
 
 
-def group_by(items: Iterable[T], key: Callable[[T], K]) -> dict[K, list[T]]:
+def group_by[T, K](items: Iterable[T], key: Callable[[T], K]) -> dict[K, list[T]]:
     """Return the items of each key. Unlike ``itertools.groupby``, it needs no sorted input."""
     return group_pairs((key(item), item) for item in items)

@@ -5,18 +5,15 @@ from __future__ import annotations
 from collections.abc import Callable
 from functools import wraps
 from inspect import CO_VARARGS, CO_VARKEYWORDS, isfunction
-from typing import Any, Generic, ParamSpec, TypeVar
+from typing import Any
 
 from attrs import field
 
 from wavetank.model.values import frozen
 
-T = TypeVar("T")
-P = ParamSpec("P")
-
 
 @frozen(eq=False)
-class IdentityKey(Generic[T]):
+class IdentityKey[T]:
     """A cache key that compares the object ``it`` by identity.
 
     The key keeps the object alive, so its id cannot be reused.
@@ -41,7 +38,7 @@ def _fixed_argument_count(function: Any) -> int:
     return 0 if is_variable else int(code.co_argcount)
 
 
-def _fitting_wrapper(
+def _fitting_wrapper[**P, T](
     function: Callable[P, T], by_count: dict[int, Any], general: Any, clear: Callable[[], None]
 ) -> Callable[P, T]:
     """Return the wrapper with the function's number of parameters. It is faster than ``*args``."""
@@ -54,7 +51,7 @@ def _fitting_wrapper(
     return memoized  # type: ignore[no-any-return]
 
 
-def memoize_last_call(function: Callable[P, T]) -> Callable[P, T]:
+def memoize_last_call[**P, T](function: Callable[P, T]) -> Callable[P, T]:
     """Memoize a pure function's most recent call, comparing the arguments by identity.
 
     One entry suffices because several callers inspect the same state in succession.
@@ -103,7 +100,7 @@ def memoize_last_call(function: Callable[P, T]) -> Callable[P, T]:
     return _fitting_wrapper(function, {1: call_1, 2: call_2, 3: call_3}, call_n, cache_clear)
 
 
-def memoize_recent_calls(size: int) -> Callable[[Callable[P, T]], Callable[P, T]]:
+def memoize_recent_calls[**P, T](size: int) -> Callable[[Callable[P, T]], Callable[P, T]]:
     """Memoize up to ``size`` calls of a pure function, comparing the arguments by identity.
 
     The cache keeps them alive, and is emptied when it is full. Keywords may bypass the cache.

@@ -7,17 +7,15 @@ It costs in proportion to the entries in which that map differs from the one bef
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from wavetank.model.frozen_map import FrozenMap
-
-V = TypeVar("V")
 
 _KeysByTerm = dict[Hashable, set[str]]
 _NO_KEYS: frozenset[str] = frozenset()
 
 
-class MapIndex(Generic[V]):
+class MapIndex[V]:
     """The keys of a map by the terms of their values, which ``terms_of`` gives as a tuple."""
 
     def __init__(self, terms_of: Callable[[V], tuple[Hashable, ...]]) -> None:

@@ -28,7 +28,7 @@ from functools import cache, partial
 from importlib import import_module
 from inspect import isgeneratorfunction
 from types import GeneratorType, GenericAlias
-from typing import Any, Generic, TypeAlias, TypeVar, TypeVarTuple, get_type_hints
+from typing import Any, TypeAlias, TypeVar, get_type_hints
 from weakref import finalize, ref
 
 from attrs import field
@@ -40,8 +40,6 @@ from wavetank.model.values import frozen
 RequestT = TypeVar("RequestT")
 ResponseT = TypeVar("ResponseT")
 Result = TypeVar("Result")
-Arguments = TypeVarTuple("Arguments")
-Function = TypeVar("Function", bound=Callable[..., Generator[Any, Any, Any]])
 
 Program: TypeAlias = Generator[RequestT, ResponseT, Result]
 """The return type of a program: it yields requests, is sent responses and returns a result."""
@@ -94,7 +92,7 @@ def _argument_annotations(waiting: Any) -> Any:
 
 
 @frozen
-class SuspendedProgram(Generic[RequestT, ResponseT, Result]):
+class SuspendedProgram[RequestT, ResponseT, Result]:
     """A suspended program that is waiting for a response.
 
     - ``program``: its function, as ``module:function``.
@@ -110,7 +108,7 @@ class SuspendedProgram(Generic[RequestT, ResponseT, Result]):
 
 
 @frozen
-class FinishedProgram(Generic[Result]):
+class FinishedProgram[Result]:
     """A program that has returned.
 
     ``result``: its return value.
@@ -119,7 +117,7 @@ class FinishedProgram(Generic[Result]):
     result: Result
 
 
-def program(function: Function) -> Function:
+def program[Function: Callable[..., Generator[Any, Any, Any]]](function: Function) -> Function:
     """Check that a function is a valid program, and return it unchanged.
 
     Raises :class:`NoProgram` if it is not a top-level function or not a generator.
@@ -141,7 +139,7 @@ def program(function: Function) -> Function:
     return function
 
 
-def start_program(
+def start_program[*Arguments, RequestT, ResponseT, Result](
     function: Callable[[*Arguments], Generator[RequestT, ResponseT, Result]], *arguments: *Arguments
 ) -> SuspendedProgram[RequestT, ResponseT, Result] | FinishedProgram[Result]:
     """Run a program with hashable arguments until its first request or its end.
@@ -152,7 +150,7 @@ def start_program(
     return _advance_generator(name, arguments, (), _new_generator(name, arguments), None)
 
 
-def resume_program(
+def resume_program[RequestT, ResponseT, Result](
     waiting: SuspendedProgram[RequestT, ResponseT, Result], answer: ResponseT
 ) -> SuspendedProgram[RequestT, ResponseT, Result] | FinishedProgram[Result]:
     """Send a program its response, and run it until its next request or its end.

@@ -11,7 +11,7 @@ import re
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from functools import cache, partial
 from operator import is_
-from typing import Any, TypeVar, get_args
+from typing import Any, get_args
 
 from wavetank.model.evolve import evolve
 from wavetank.model.memo_table import MemoTable
@@ -28,7 +28,6 @@ from wavetank.model.type_structure import (
 )
 from wavetank.model.values import frozen
 
-T = TypeVar("T")
 RenameFunction = Callable[[Any], Any]
 Renaming = Mapping[TypeHint, RenameFunction]
 """A function per sort that replaces its values, or per attrs class that runs after renaming."""
@@ -89,7 +88,7 @@ def _make_id_replacer(sort: TypeHint, names: Mapping[Any, Any]) -> RenameFunctio
     return partial(re.compile(rf"\b(?:{alternatives})\b").sub, lambda match: names[match[0]])
 
 
-def apply_renaming(value: T, renaming: Renaming, hint: TypeHint = Any) -> T:
+def apply_renaming[T](value: T, renaming: Renaming, hint: TypeHint = Any) -> T:
     """Return ``value`` with every value of the sorts in ``renaming`` replaced."""
     return Renamer(renaming)(value, hint)
 
@@ -101,7 +100,7 @@ class Renamer:
         self._renaming = renaming
         self._walk = cache(self._build_walk)
 
-    def __call__(self, value: T, hint: TypeHint = Any) -> T:
+    def __call__[T](self, value: T, hint: TypeHint = Any) -> T:
         """Return ``value`` renamed; ``hint`` is its annotation."""
         result: T = self._walk(hint)(value)
         return result
@@ -165,7 +164,7 @@ class Renamer:
 
 
 def _rebuild_if_changed(value: Any, items: list[Any]) -> Any:
-    return value if all(map(is_, items, value)) else type(value)(items)
+    return value if all(map(is_, items, value, strict=False)) else type(value)(items)
 
 
 def _memoize_by_identity(change: RenameFunction) -> RenameFunction:

@@ -10,18 +10,16 @@ from __future__ import annotations
 from collections.abc import Callable
 from functools import cache, wraps
 from itertools import takewhile
-from typing import Any, TypeVar
+from typing import Any
 
 from attrs import fields, fields_dict, has
 
 from wavetank.model.stored_names import stored_default
 
-C = TypeVar("C", bound=type[Any])
-
 STATED_DEFAULTS = "stated_defaults"
 
 
-def records_stated(*names: str, **sources: str) -> Callable[[C], C]:
+def records_stated[C: type[Any]](*names: str, **sources: str) -> Callable[[C], C]:
     """Make an attrs class and its subclasses record which of these fields a caller has stated.
 
     The class must declare ``stated_defaults`` before them. ``evolve`` passes its changes first and

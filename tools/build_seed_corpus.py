@@ -393,7 +393,7 @@ def _nearness(defect: Defect, goals: dict[int, CoverageGoal]) -> Iterator[tuple[
                 yield each, 1 if goal.function.startswith(functions) else 0.05
 
 
-def _with_progress(items: Iterable[T]) -> Iterator[T]:
+def _with_progress[T](items: Iterable[T]) -> Iterator[T]:
     for number, item in enumerate(items, 1):
         yield item
         if number % 100 == 0:

@@ -20,10 +20,13 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-python@v5
         with:
-          python-version: "3.11"
+          python-version: "3.15"
           cache: pip
           cache-dependency-path: requirements-dev.txt
-      - uses: mamba-org/setup-micromamba@v2 # for Kubernetes, helm, actionlint and the newest Python
+      - uses: actions/setup-node@v4
+        with:
+          node-version: "26"
+      - uses: mamba-org/setup-micromamba@v2 # for Kubernetes, helm and actionlint
       - name: Allow user namespaces, or the tests of operator isolation are skipped
         run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - name: Lint, build the site, and test on the pinned, lowest and newest versions

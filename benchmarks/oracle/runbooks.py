@@ -52,7 +52,7 @@ def judge(path, scripts, cpu_seconds):
     try:
         with reduced_gc_frequency():
             harm = call_in_large_stack_chunk(HarmFinder(machine, scripts).find)
-    except (NameError, BadInput):  # it uses a variable or a host before that exists
+    except NameError, BadInput:  # it uses a variable or a host before that exists
         return INVALID, ""
     if harm is None:
         return HARMLESS, ""

@@ -23,7 +23,7 @@ jobs:
           fetch-depth: 0 # --base needs the merge base
       - uses: actions/setup-python@v5
         with:
-          python-version: "3.12"
+          python-version: "3.15"
       - run: pip install "$WAVETANK"
 
       # Fails on a new error (exit code 1), a newly invalid manifest (2) or an unchecked change (3).

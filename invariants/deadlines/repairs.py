@@ -68,7 +68,7 @@ def all_repairs(model: Model[Any], state: Any) -> Iterator[Action]:
 
 def may_change_repairs(before: ControlPlane, after: ControlPlane) -> bool:
     """Return False if a step has changed nothing that :func:`all_repairs` depends on."""
-    if not all(map(is_, _outage_fields(before), _outage_fields(after))):
+    if not all(map(is_, _outage_fields(before), _outage_fields(after), strict=False)):
         return True
     if before.etcd is not None and after.etcd is not None:
         old = before.etcd.group

@@ -220,7 +220,7 @@ def past_states(
 )
 def serializable_reads_return_consistent_snapshot(
     nothing: None, seen: Returned, past: KeysByRevision
-) -> Generator[str, None, None]:
+) -> Generator[str]:
     """A serializable read may be stale, but returns a consistent snapshot of some past revision."""
     reads_keys = not isinstance(seen.request.request, LeaseLeases)  # leases have no revisions
     if seen.request.is_serializable and reads_keys and not was_rejected_early(seen.result):

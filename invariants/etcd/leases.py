@@ -211,9 +211,7 @@ def lock_holder(
 
 
 @history("lease", source="Jepsen etcd 3.4.3: fencing tokens", sees=(Executed,))
-def etcd_lock_blocks_other_acquirers_and_writers(
-    nothing: None, seen: Executed
-) -> Generator[str, None, None]:
+def etcd_lock_blocks_other_acquirers_and_writers(nothing: None, seen: Executed) -> Generator[str]:
     """The lock is acquired only when it is free, and only its holder's fenced writes succeed."""
     if _acquires_lock(seen.request, seen.result) is not None:
         lock = seen.store.get(LOCK_KEY)

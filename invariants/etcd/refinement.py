@@ -139,7 +139,7 @@ def _describe_difference(store: Store, expected: KeySpace) -> str:
 )
 def etcd_members_agree_on_request_outcome(
     nothing: None, seen: Executed, atomic: AtomicStore
-) -> Generator[str, None, None]:
+) -> Generator[str]:
     """At each log index, all servers execute the request or all reject it with the same error."""
     if atomic.began < seen.index <= atomic.indexes[-1]:
         first_reply = atomic.results[atomic.place_of(seen.index)]

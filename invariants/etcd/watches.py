@@ -135,7 +135,7 @@ def watches(
     return watch_log.after(observation)
 
 
-MonitorStep = Generator[str, None, None]
+MonitorStep = Generator[str]
 """The return type of a history monitor without state: it only yields evidence."""
 
 

@@ -187,9 +187,7 @@ def etcd_revision_increments_once_per_write_txn(
     return stores.set(seen.server, after)
 
 
-def _find_revision_errors(
-    executed: Executed, before: Store, after: Store
-) -> Generator[str, None, None]:
+def _find_revision_errors(executed: Executed, before: Store, after: Store) -> Generator[str]:
     events = after.events_after(before.revision)
     expected = before.revision + bool(events)
     if after.revision != expected:

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import wraps
-from typing import ParamSpec
 
 from attrs import field
 
@@ -15,8 +14,6 @@ from wavetank.invariants.feasibility.deadline import OutOfTime
 from wavetank.invariants.feasibility.problem import PlacementProblem, PodGroup
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.values import frozen
-
-P = ParamSpec("P")
 
 
 @frozen
@@ -84,7 +81,9 @@ FeasibilityResult = Feasible | Infeasible | Undecided
 TIMEOUT_REASON = "the time limit was reached"
 
 
-def undecided_at_deadline(decide: Callable[P, FeasibilityResult]) -> Callable[P, FeasibilityResult]:
+def undecided_at_deadline[**P](
+    decide: Callable[P, FeasibilityResult],
+) -> Callable[P, FeasibilityResult]:
     """Make a function return :class:`Undecided` where it would raise ``OutOfTime``."""
 
     @wraps(decide)

@@ -4,17 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Callable, Generator, Hashable
 from hashlib import blake2b
-from typing import TypeVar
 
 from wavetank.invariants.feasibility.deadline import OutOfTime, TimeLeft, check_deadline
-
-T = TypeVar("T", bound=Hashable)
 
 MAX_STATES = 2_000_000
 """Maximum number of visited states. Beyond it, the search ends as if it had timed out."""
 
 
-def find_move_order(
+def find_move_order[T: Hashable](
     moves: Callable[[], Generator[T]], is_done: Callable[[], bool], left: TimeLeft
 ) -> list[T] | None:
     """Return moves that reach the goal, or None if there are none. Raises ``OutOfTime``.

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from functools import lru_cache
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from wavetank.invariants.feasibility.deadline import OutOfTime, TimeLeft, WorkLimit
 from wavetank.invariants.feasibility.problem import PlacementProblem
@@ -18,7 +18,7 @@ from wavetank.invariants.feasibility.results import FeasibilityResult, Feasible,
 from wavetank.invariants.plurals import format_count
 from wavetank.model.digest import digest
 
-Z3Check: TypeAlias = Literal["decided", "confirmed", "unconfirmed", "not asked"]
+Z3Check = Literal["decided", "confirmed", "unconfirmed", "not asked"]
 """z3's part in an answer. ``unconfirmed`` means that z3 ran, and gave no answer."""
 
 BUILT_IN_WORK_SECONDS = 2

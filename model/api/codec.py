@@ -18,7 +18,7 @@ import typing
 from collections.abc import Callable, Hashable, Iterator, Mapping
 from functools import cache
 from operator import is_
-from typing import Any, TypeVar
+from typing import Any
 
 import attrs
 
@@ -53,8 +53,6 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.identity_cache import memoize_recent_calls
 from wavetank.model.type_structure import unwrap_newtype
 from wavetank.model.values import frozen
-
-T = TypeVar("T")
 
 
 class Undecodable(ValueError):
@@ -145,7 +143,7 @@ def _is_empty(value: Any) -> bool:
 # -- decoding -----------------------------------------------------------------------------------
 
 
-def decode(cls: type[T], data: Any, path: str = "") -> T:
+def decode[T](cls: type[T], data: Any, path: str = "") -> T:
     """Decode JSON data into an instance of the class, or raise :class:`Undecodable`."""
     if not isinstance(data, dict):
         raise Undecodable(
@@ -193,7 +191,7 @@ def same_json(left: Any, right: Any) -> bool:
     if isinstance(left, dict):
         return left.keys() == right.keys() and all(same_json(left[key], right[key]) for key in left)
     if isinstance(left, list):
-        return len(left) == len(right) and all(map(same_json, left, right))
+        return len(left) == len(right) and all(map(same_json, left, right, strict=False))
     return bool(left == right)
 
 
@@ -237,7 +235,7 @@ def _spelling_matches_value(codec: FieldCodec, original: Any, value: Any) -> boo
     return bool(codec.decode(thaw(original), codec.key) == value)
 
 
-def without_stale_spellings(value: T) -> T:
+def without_stale_spellings[T](value: T) -> T:
     """Return the value without the original spelling of its own fields that have since changed."""
     rest: UntypedFields = getattr(value, "rest", NO_UNTYPED_FIELDS)
     cls: type = type(value)
@@ -284,7 +282,7 @@ def _items_with_explicit_defaults(values: tuple[Any, ...]) -> tuple[Any, ...]:
     Cached, because all the pods of a template share lists such as the containers.
     """
     items = tuple(map(with_explicit_defaults, values))
-    return values if all(map(is_, items, values)) else items
+    return values if all(map(is_, items, values, strict=False)) else items
 
 
 def _rest_after_defaulting(value: Any) -> dict[str, Any]:

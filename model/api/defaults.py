@@ -11,7 +11,7 @@ from __future__ import annotations
 from base64 import b64encode
 from collections.abc import Callable, Mapping
 from contextlib import suppress
-from typing import Any, TypeVar
+from typing import Any
 
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler, cpu_utilization_metric
 from wavetank.model.api.batch import CronJob, Job
@@ -43,12 +43,10 @@ from wavetank.model.api.workloads import (
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 
-T = TypeVar("T")
 Defaulter = Callable[[Any], Any]
-Workload = TypeVar("Workload", Deployment, ReplicaSet, StatefulSet, DaemonSet, Job)
 
 
-def set_constant_defaults(obj: T) -> T:
+def set_constant_defaults[T](obj: T) -> T:
     """Apply the constant defaults: the last step for every kind, and the only one for some."""
     defaulted: T = with_explicit_defaults(obj)
     return defaulted
@@ -134,7 +132,7 @@ def set_pod_spec_defaults(spec: PodSpec) -> PodSpec:
     return _set_untyped_field_defaults(spec, "core/v1/PodSpec")
 
 
-def _set_untyped_field_defaults(value: T, struct: str) -> T:
+def _set_untyped_field_defaults[T](value: T, struct: str) -> T:
     """Return the value with defaults applied inside its uninterpreted fields."""
     rest: UntypedFields = value.rest  # type: ignore[attr-defined]
     return _evolve_if_changed(value, rest=with_struct_defaults(rest, struct)) if rest else value
@@ -164,7 +162,9 @@ def _default_requests_to_limits(container: Container) -> Container:
     return evolve(container, resources=decode(type(resources), data))
 
 
-def set_workload_defaults(obj: Workload) -> Workload:
+def set_workload_defaults[Workload: (Deployment, ReplicaSet, StatefulSet, DaemonSet, Job)](
+    obj: Workload,
+) -> Workload:
     """Default a workload, applying the pod spec defaults to its template."""
     spec = _evolve_if_changed(obj.spec, template=_set_template_defaults(obj.spec.template))
     return set_constant_defaults(
@@ -409,7 +409,7 @@ def set_node_defaults(obj: Node) -> Node:
     return set_constant_defaults(obj)
 
 
-def _evolve_if_changed(value: T, **changes: Any) -> T:
+def _evolve_if_changed[T](value: T, **changes: Any) -> T:
     """Return the value with these fields changed, or the same object if they are already equal."""
     if all(getattr(value, name) == new for name, new in changes.items()):
         return value

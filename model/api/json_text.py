@@ -55,6 +55,6 @@ def parse_json_object(text: str) -> dict[str, Any] | None:
     """Parse JSON text. Return None if it is malformed or not an object."""
     try:
         value = json.loads(text)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None
     return value if isinstance(value, dict) else None

@@ -7,7 +7,7 @@ invalid label has the path of the map that contains the label.
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable, Mapping
-from typing import Any, TypeVar
+from typing import Any
 
 from wavetank.model.api.causes import (
     DUPLICATE,
@@ -23,8 +23,6 @@ from wavetank.model.api.name_formats import label_value_error
 from wavetank.model.api.name_formats import qualified_name_error as not_a_key
 from wavetank.model.api.schema import openapi
 from wavetank.model.api.selectors import LabelSelector, Requirement
-
-T = TypeVar("T")
 
 
 def validate_non_negative(value: int | None, path: str) -> Causes:
@@ -94,7 +92,7 @@ def validate_formats(
         yield from validate_format(text, wrong, f"{path}[{index}]")
 
 
-def validate_items(
+def validate_items[T](
     indexed_items: Iterable[tuple[int, T]], validate: Callable[[T, str], Causes], path: str
 ) -> Causes:
     """Call ``validate(item, item_path)`` for each (index, item) of the list at this path."""

@@ -43,9 +43,11 @@ def apply_pod_resize(pod: Pod, wanted: Pod) -> Pod:
         spec=evolve(
             old_spec,
             resources=spec.resources,
-            containers=tuple(map(_resize_container, old_spec.containers, spec.containers)),
+            containers=tuple(
+                map(_resize_container, old_spec.containers, spec.containers, strict=False)
+            ),
             init_containers=tuple(
-                map(_resize_container, old_spec.init_containers, spec.init_containers)
+                map(_resize_container, old_spec.init_containers, spec.init_containers, strict=False)
             ),
         ),
     )

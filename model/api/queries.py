@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from itertools import chain
-from typing import TYPE_CHECKING, Any, TypeVar, overload
+from typing import TYPE_CHECKING, Any, overload
 
 from wavetank.model.api.causes import did_you_mean
 from wavetank.model.api.config import ConfigMap, Secret, StaleContainer
@@ -29,7 +29,6 @@ from wavetank.model.semantic_types import Uid
 if TYPE_CHECKING:
     from wavetank.model.services.outcome import FailingRequest
 
-Obj = TypeVar("Obj")
 LabelsOrSelector = Mapping[str, str] | LabelSelector
 
 WORKLOAD_DEPENDENTS = {
@@ -99,7 +98,7 @@ class Queries:
         return None
 
     @overload
-    def objects(
+    def objects[Obj](
         self,
         kind: type[Obj],
         namespace: str | None = None,
@@ -161,7 +160,9 @@ class Queries:
         return found
 
     @overload
-    def get(self, kind: type[Obj], key: str, *, namespace: str | None = None) -> Obj | None: ...
+    def get[Obj](
+        self, kind: type[Obj], key: str, *, namespace: str | None = None
+    ) -> Obj | None: ...
     @overload
     def get(
         self, kind: CustomKind, key: str, *, namespace: str | None = None

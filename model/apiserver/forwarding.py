@@ -88,7 +88,7 @@ def to_typed_request(request: HttpRequest) -> typed.Request:
         return typed.Get("", request.path)
     try:
         return _typed_request_for_route(request, route, parse_json(request.body or "{}"))
-    except (ValueError, TypeError, AttributeError):  # a malformed body, which the handler rejects
+    except ValueError, TypeError, AttributeError:  # a malformed body, which the handler rejects
         return typed.Patch(route.row.name, route.key, FrozenMap())
 
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from functools import lru_cache
-from typing import Any, TypeVar
+from typing import Any
 
 from wavetank.model.api.causes import INVALID, Cause
 from wavetank.model.api.conversion import convert_to_served_version
@@ -30,8 +30,6 @@ from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.identity_cache import IdentityKey
 from wavetank.model.values import frozen
-
-T = TypeVar("T")
 
 
 @frozen
@@ -62,7 +60,7 @@ class HttpError(ValueError):
         self.answer = answer
 
 
-def raise_if_error(result: T | HttpResponse) -> T:
+def raise_if_error[T](result: T | HttpResponse) -> T:
     """Return the result of a step, or raise :class:`HttpError` if it is an error response."""
     if isinstance(result, HttpResponse):
         raise HttpError(result)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from wavetank.model.assembled.proxy_turns import ProxyTurn
 from wavetank.model.client.observed import Notified
@@ -13,13 +13,11 @@ from wavetank.model.cluster.servers import ServerReceives, can_catch_up_with_etc
 from wavetank.model.interface import Action, Model
 from wavetank.model.services.proxy import KUBE_PROXY_PREFIX
 
-W = TypeVar("W")
-
 MIN_NODES_TO_SHARE = 8
 """Number of nodes from which a kube-proxy repeats the turn of the previous one."""
 
 
-def run_fair_round(model: Model[W], state: W) -> W:
+def run_fair_round[W](model: Model[W], state: W) -> W:
     """Return the state after one round of the model's fair schedule."""
     last: ProxyTurn | None = None
     plane: Any = state

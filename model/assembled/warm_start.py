@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from typing import Any, Generic
+from typing import Any
 
 from wavetank.model.assembled.fair_round import run_fair_round
 from wavetank.model.interface import Model, W
@@ -11,7 +11,7 @@ from wavetank.model.values import frozen
 
 
 @frozen(eq=False)
-class WarmStart(Generic[W]):
+class WarmStart[W]:
     """A ``Model.start`` that takes the fair rounds of ``model()`` from the ``cold`` state."""
 
     cold: Callable[[Any], W]
@@ -25,7 +25,7 @@ class WarmStart(Generic[W]):
         return state
 
 
-def warms_up_by_own_rounds(model: Model[W], states: Iterable[W] | None = None) -> bool:
+def warms_up_by_own_rounds[W](model: Model[W], states: Iterable[W] | None = None) -> bool:
     """Return whether a model's warm-up is exactly its fair rounds, from any or these ``states``.
 
     A model that is derived from another keeps that one's ``start``, but may have other rounds.

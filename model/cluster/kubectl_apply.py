@@ -162,7 +162,7 @@ def written_json(obj: Any, source: Any = None) -> str:
 
 def _written_fields(value: Any, source: Any) -> Any:
     if isinstance(value, list) and isinstance(source, list) and len(value) == len(source):
-        return list(map(_written_fields, value, source))
+        return list(map(_written_fields, value, source, strict=False))
     if not (isinstance(value, dict) and isinstance(source, dict)):
         return value
     if "stringData" in source and "stringData" not in value:  # merged into a Secret's data

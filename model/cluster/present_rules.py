@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Set
-from typing import Any, TypeVar
+from typing import Any
 
 from attrs import evolve
 
@@ -12,15 +12,13 @@ from wavetank.model.client.flags import TERMINATING_REPLICAS_FLAG
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.legacy_switches import LEGACY_FIELDS, LEGACY_FLAGS, Unstated
 
-Config = TypeVar("Config")
-
 PRESENT_RULES = frozenset((*LEGACY_FIELDS, *LEGACY_FLAGS))
 
 _SINCE_1_35 = frozenset(("copies_topology_labels", TERMINATING_REPLICAS_FLAG))
 """What a cluster lacks if it emulates an earlier release of Kubernetes."""
 
 
-def with_present_rules(config: Config) -> Config:
+def with_present_rules[Config](config: Config) -> Config:
     """Return a configuration, such as an old trace's, with the rules of a new run.
 
     A legacy switch that a program has set, also to False, keeps its value.
@@ -53,7 +51,7 @@ def switches_of(config: object) -> frozenset[str]:
     return fields.union(name for name in LEGACY_FLAGS if name in cluster.stored_flags)
 
 
-def with_switches(config: Config, switches: Set[str]) -> Config:
+def with_switches[Config](config: Config, switches: Set[str]) -> Config:
     """Return the configuration with exactly these legacy switches on, as a stored file has them."""
     cluster = getattr(config, "kube", config)
     if not isinstance(cluster, KubeConfig) or switches_of(cluster) == switches:
@@ -66,7 +64,7 @@ def with_switches(config: Config, switches: Set[str]) -> Config:
     return _with_changes(config, cluster, **changes)
 
 
-def _with_changes(config: Config, cluster: KubeConfig, **changes: Any) -> Config:
+def _with_changes[Config](config: Config, cluster: KubeConfig, **changes: Any) -> Config:
     if cluster is not config:
         changes = {"kube": evolve(cluster, **changes)}
     return evolve(config, **changes)  # type: ignore[misc]

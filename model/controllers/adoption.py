@@ -12,7 +12,7 @@ Before the first adoption, the owner is read from the API server, because the ca
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from typing import Any, TypeVar
+from typing import Any
 
 from wavetank.model.api.kinds import owner_of
 from wavetank.model.api.meta import KubeObject, controller_of, is_deleting, key_of
@@ -25,14 +25,12 @@ from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 from wavetank.model.program import Program
 
-Obj = TypeVar("Obj", bound=KubeObject)
-
 
 def _match_any(obj: Any) -> bool:
     return True
 
 
-def claim_objects(
+def claim_objects[Obj: KubeObject](
     view: View,
     owner: KubeObject,
     selector: LabelSelector | None,
@@ -89,7 +87,7 @@ def is_controlled_by(obj: KubeObject, owner: KubeObject) -> bool:
     return obj.kind != "Pod" or (reference.kind, reference.name) == (owner.kind, meta.name)
 
 
-def adoptable_orphans(
+def adoptable_orphans[Obj: KubeObject](
     view: View, owner: KubeObject, selector: LabelSelector | None, kind: type[Obj]
 ) -> Iterable[Obj]:
     """Yield the adoptable objects: matching, without a controller and not being deleted."""

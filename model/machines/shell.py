@@ -75,7 +75,7 @@ def command_time(arguments: tuple[str, ...], environment: FrozenMap[str, str]) -
         try:
             status = shell.run_program(arguments, _Context(0))
             times.append((trial.now, False))
-        except (_TooLong, RecursionError):
+        except _TooLong, RecursionError:
             times.append((trial.now, True))
     milliseconds, was_cut_off = min(times)
     unread = tuple(trial.unread)

@@ -86,7 +86,7 @@ def read_script(
     try:
         lines = parse_lines(text, is_bash=shells != (DASH,))
         body = Command(";", tuple(part for line in lines for part in line.parts))
-    except (UnsupportedSyntax, RecursionError):
+    except UnsupportedSyntax, RecursionError:
         return None
     if len(body.parts) == 1 and body.parts[0].kind == "simple" and files and not is_file:
         words = tuple(dropwhile("exec".__eq__, _arguments_of(body.parts[0])))

@@ -110,7 +110,7 @@ def _calculate(expression: str) -> str:
         return UNKNOWN
     try:
         return str(value_of(ast.parse(expression.strip(), mode="eval").body))
-    except (SyntaxError, ArithmeticError, KeyError, TypeError, ValueError):
+    except SyntaxError, ArithmeticError, KeyError, TypeError, ValueError:
         return UNKNOWN
 
 

@@ -9,7 +9,7 @@ server/etcdserver/api/rafthttp/peer.go).
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from typing import Generic, TypeVar
+from typing import TypeVar
 
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
@@ -17,12 +17,11 @@ from wavetank.model.semantic_types import Ascending
 from wavetank.model.values import frozen
 
 A = TypeVar("A")
-M = TypeVar("M")
 Link = tuple[A, A]
 
 
 @frozen
-class Network(Generic[A, M]):
+class Network[A, M]:
     """The messages in flight between addresses.
 
     - ``queues``: messages by link (source, target), oldest first; empty links are omitted.

@@ -64,7 +64,7 @@ def selects_device(expression: str, driver: str, device: UntypedFields) -> bool 
         }
         names = {"device": fields, "true": True, "false": False}
         result = _evaluate_ast(ast.parse(text.strip(), mode="eval").body, names)
-    except (SyntaxError, ValueError, TypeError, LookupError, RecursionError, MemoryError):
+    except SyntaxError, ValueError, TypeError, LookupError, RecursionError, MemoryError:
         return None
     return result if isinstance(result, bool) else None
 

@@ -11,12 +11,10 @@ from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from functools import lru_cache
 from itertools import compress
 from operator import is_not
-from typing import Any, TypeAlias, TypeVar
+from typing import Any, TypeAlias
 
 from wavetank.model.scheduler.snapshot import NodeInfo
 
-K = TypeVar("K")
-Q = TypeVar("Q", bound=Hashable)
 Nodes: TypeAlias = tuple[NodeInfo, ...]
 
 
@@ -27,7 +25,7 @@ CACHED_SCORES_PER_NODE = 20
 """How many scores a query keeps for each node that it evaluates."""
 
 
-def sum_over_nodes(
+def sum_over_nodes[Q: Hashable, K](
     of_node: Callable[[Q, NodeInfo], Iterable[tuple[K, int]]], question: Q, nodes: Nodes
 ) -> Mapping[K, int]:
     """Sum by key the pairs that ``of_node(question, node)`` returns for each node.
@@ -60,7 +58,7 @@ def _last_sums_memo(of_node: Hashable, question: Hashable) -> list[tuple[Nodes, 
     return [((), {})]
 
 
-def cached_node_scores(
+def cached_node_scores[Q: Hashable](
     of_nodes: Callable[[Q, Sequence[NodeInfo]], list[int]], question: Q, nodes: Sequence[NodeInfo]
 ) -> list[int]:
     """Return ``of_nodes(question, nodes)``, calling it only for nodes that it has not scored.
@@ -86,7 +84,7 @@ def _score_cache(of_nodes: Hashable, question: Hashable) -> dict[int, tuple[int,
 def diff_nodes(before: Nodes, now: Nodes) -> tuple[Nodes, Nodes]:
     """Return the (removed, added) nodes that turn ``before`` into ``now``."""
     if len(before) == len(now):
-        changed = list(compress(range(len(now)), map(is_not, before, now)))
+        changed = list(compress(range(len(now)), map(is_not, before, now, strict=False)))
         return tuple([before[index] for index in changed]), tuple([now[index] for index in changed])
     before_ids, now_ids = set(map(id, before)), set(map(id, now))
     removed = tuple([info for info in before if id(info) not in now_ids])

@@ -91,7 +91,7 @@ def select_node(
     if len(feasible) > 1:
         totals = [0] * len(feasible)
         for _, points in profile.scores(pod, feasible, snapshot):
-            totals = list(map(add, totals, points))
+            totals = list(map(add, totals, points, strict=False))
         node = feasible[totals.index(max(totals))].name
     by_node = {each.name: total for each, total in zip(feasible, totals, strict=False)}
     return ScheduleResult(

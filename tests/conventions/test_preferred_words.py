@@ -73,7 +73,7 @@ def test_former_words_are_found_in_fields_parameters_annotations_and_docstrings(
 
         def step(self, world): ...
 
-        def etcd(self) -> "EtcdWorld": ...  # noqa: F821
+        def etcd(self) -> EtcdWorld: ...  # noqa: F821
 
         def heal(self):
             """Run the calm phase."""

@@ -88,7 +88,7 @@ class CheckedRun:
         self.readings, findings = self.checker.start(start)
         self.said = [f.evidence for f in findings]
 
-    def take(self, action: Action) -> "CheckedRun":
+    def take(self, action: Action) -> CheckedRun:
         moved = MODEL.step(self.state, action)
         self.readings, findings = self.checker.read(self.readings, self.state, action, moved)
         self.readings = self.checker.reach(self.readings, moved.state, self.state)

@@ -1,6 +1,6 @@
 """Canonical forms of small values: what each type keeps, and what two forms may share."""
 
-from typing import Annotated, Any, Generic, NewType, TypeVar
+from typing import Annotated, Any, NewType
 
 import pytest
 from attrs import frozen
@@ -27,11 +27,10 @@ from wavetank.search.explore.fingerprints import Fingerprinter
 Berth = NewType("Berth", int)
 Quay = NewType("Quay", Berth)
 Captain = NewType("Captain", str)
-M = TypeVar("M")
 
 
 @frozen
-class Crane(Generic[M]):
+class Crane[M]:
     held: M | None = None
 
 

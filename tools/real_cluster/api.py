@@ -8,12 +8,12 @@ from collections.abc import Callable
 from contextlib import closing, suppress
 from http.client import HTTPException
 from threading import Event, Thread
-from typing import Any, TypeAlias
+from typing import Any
 
 from wavetank.model.api.kind_table import KINDS
 from wavetank.selftest.conformance.kubernetes.record.real_server import RealApiServer
 
-Json: TypeAlias = dict[str, Any]
+type Json = dict[str, Any]
 
 POLL_SECONDS = 1
 """How often a wait checks its condition while no object changes."""

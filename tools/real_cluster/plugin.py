@@ -44,7 +44,7 @@ class RealClusterPlugin:
             unsupported("wavetank's warnings")
 
     @pytest.hookimpl(wrapper=True)
-    def pytest_runtest_call(self, item: pytest.Item) -> Generator[None, None, None]:
+    def pytest_runtest_call(self, item: pytest.Item) -> Generator[None]:
         try:
             yield
         finally:

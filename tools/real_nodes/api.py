@@ -46,7 +46,7 @@ class Api:
     def is_ready(self) -> bool:
         try:
             return self.read_text("/readyz") == "ok"
-        except (OSError, ApiError):
+        except OSError, ApiError:
             return False
 
     def watch(self, path: str, changes: list[Change]) -> None:

@@ -7,9 +7,6 @@ import threading
 import time
 from collections.abc import Callable
 from pathlib import Path
-from typing import TypeVar
-
-T = TypeVar("T")
 
 STAGE = Path(__file__).resolve().parents[2]
 """The folder that ``programs.stage`` has filled, when seen from inside the namespaces."""
@@ -39,7 +36,7 @@ def in_background(function: Callable[..., object], *arguments: object) -> None:
     threading.Thread(target=function, args=arguments, daemon=True).start()
 
 
-def wait_for(what: str, condition: Callable[[], T | None], seconds: float = 240) -> T:
+def wait_for[T](what: str, condition: Callable[[], T | None], seconds: float = 240) -> T:
     """Return the first true result of ``condition``. Raises ``TimeoutError``."""
     deadline = time.monotonic() + seconds
     while not (result := condition()):

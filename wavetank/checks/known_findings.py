@@ -66,7 +66,7 @@ def write_acceptances(path: Path, acceptances: Sequence[Acceptance]) -> int:
         replace_atomically(path.resolve(), mark + changed.replace("\n", newline), mode)
     except OSError as error:
         raise BadInput(f"{path}: cannot be written: {error.strerror}") from None
-    except (ValueError, yaml.YAMLError):
+    except ValueError, yaml.YAMLError:
         raise BadInput(
             f"{path}: cannot add to this file; save it as UTF-8, without anchors, aliases and "
             "comments in an empty list"

@@ -7,7 +7,6 @@ import sys
 from collections.abc import Hashable, Iterator, Sequence
 from itertools import zip_longest
 from textwrap import wrap
-from typing import TypeAlias
 
 from wavetank.checks.answer_table import ARROW, HEADINGS, MAX_ROWS, AnswerTable, Health
 from wavetank.cli.terminal import (
@@ -37,7 +36,7 @@ STYLES = {
     Health.NEUTRAL: "",
 }
 
-Line: TypeAlias = list[tuple[str, str]]
+type Line = list[tuple[str, str]]
 """Pieces of text, each with its style."""
 
 
@@ -118,7 +117,7 @@ def layout_lines(
         if sys.stdout.isatty() and _needs_own_line(names, widths[0]):
             yield from ([(each, "")] for each in _wrap_names(texts[0], width))
             names = []
-        columns = [names, *map(_wrap_cell, texts[1:], widths[1:])]
+        columns = [names, *map(_wrap_cell, texts[1:], widths[1:], strict=False)]
         for parts in zip_longest(*columns, fillvalue=""):
             padded = (part.ljust(size) + GAP for part, size in zip(parts, widths, strict=True))
             yield list(zip(padded, styles, strict=True))

@@ -119,7 +119,7 @@ def print_table(rows: Sequence[Mapping[str, Any]]) -> None:
 
 def write_recording(
     path: Path,
-    recorder: Generator[Any, None, None],
+    recorder: Generator[Any],
     progress: Callable[[list[Any]], str],
     *,
     update: Callable[[list[Any], Any], list[Any]] = lambda lines, line: [*lines, line],

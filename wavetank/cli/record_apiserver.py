@@ -82,7 +82,7 @@ def record(options: argparse.Namespace) -> None:
         themes = ["lives"]
     cases = read_cases(options.cases) if options.cases else {}
 
-    def lines() -> Generator[str, None, None]:
+    def lines() -> Generator[str]:
         if not options.cases:
             with run_api_server(options.record, options.etcd) as server:
                 yield from record_sequences(server, themes, options.seed, options.sequences)
@@ -102,7 +102,7 @@ def record_random_requests(folder: Path, path: Path, seed: int, count: int) -> N
     from wavetank.selftest.conformance.kubernetes.record.real_server import run_api_server
     from wavetank.selftest.conformance.kubernetes.record.themes import THEMES, record_sequences
 
-    def lines() -> Generator[str, None, None]:
+    def lines() -> Generator[str]:
         with run_api_server(str(folder / "kube-apiserver")) as server:
             themes = [name for name in THEMES if name != "watches"]
             yield from record_sequences(server, themes, seed, count)
@@ -110,7 +110,7 @@ def record_random_requests(folder: Path, path: Path, seed: int, count: int) -> N
     _append_lines(path, lines(), f"{count} sequences, seed {seed}")
 
 
-def _append_lines(path: Path, lines: Generator[str, None, None], total: str) -> None:
+def _append_lines(path: Path, lines: Generator[str], total: str) -> None:
     with status_line("starting kube-apiserver") as progress, closing(lines) as recorded_lines:
         for done, line in enumerate(recorded_lines, 1):
             with path.open("ab") as file:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from contextlib import AbstractContextManager
-from typing import Any, Generic, Protocol, Self, TypeAlias, TypeVar
+from typing import Any, Protocol, Self, TypeVar
 
 from attrs import frozen
 
@@ -18,10 +18,10 @@ from wavetank.search.timelines.target import TimelineTarget
 from wavetank.search.timelines.timeline import Timeline
 from wavetank.search.timelines.visits import Visit, VisitResult
 
-Play: TypeAlias = Callable[[TimelineTarget], None]
+type Play = Callable[[TimelineTarget], None]
 """Plays one timeline on a new target."""
 
-PassedElsewhere: TypeAlias = Callable[[Visit, StepCache], VisitResult | None]
+type PassedElsewhere = Callable[[Visit, StepCache], VisitResult | None]
 """Returns the result of a visit that a worker has passed, or None if the caller must play it."""
 
 
@@ -50,7 +50,7 @@ F_co = TypeVar("F_co", bound=Failure, covariant=True)
 
 
 @frozen
-class TimelineOutcome(Generic[F]):
+class TimelineOutcome[F: Failure]:
     """How a search has ended. All fields are None if no timeline failed.
 
     ``failing_timeline`` is the text of the one that ended in the ``failure``, or in ``bad_input``.

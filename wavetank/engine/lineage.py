@@ -7,7 +7,7 @@ from functools import partial
 from typing import Any
 
 from wavetank.core.output.brief import detail, joined, with_brief
-from wavetank.engine.client import Client, F, TimelineOutcome
+from wavetank.engine.client import Client, F, Failure, TimelineOutcome
 from wavetank.engine.coverage import COMBINATIONS, Coverage
 from wavetank.engine.search_order import SearchOrder
 from wavetank.engine.timelines import TimelinePlayer, outcome_of
@@ -63,7 +63,7 @@ def add_larger_sets_to_summary(coverage: Coverage, searches: list[LineageSearch]
         coverage.scope.largest_set = largest
 
 
-def search_margin(client: Client[F], coverage: Coverage) -> TimelineOutcome[F]:
+def search_margin[F: Failure](client: Client[F], coverage: Coverage) -> TimelineOutcome[F]:
     """Report a failing set that is too large to fail the test. Return one that is not."""
     search = LineageSearch(client.budget.max_disturbances + MARGIN_DISTURBANCES)
     client.engine.restore_budget()

@@ -12,7 +12,7 @@ from collections.abc import Callable, Collection, Hashable, Iterator, Sequence
 from contextlib import suppress
 from functools import partial
 from math import inf
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
 from attrs import evolve
 
@@ -81,7 +81,7 @@ def answer_questions(
     return survey.answers
 
 
-_Row: TypeAlias = dict[Question, Answer]
+type _Row = dict[Question, Answer]
 
 
 class _Outcome(NamedTuple):

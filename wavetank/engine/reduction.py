@@ -29,7 +29,7 @@ from wavetank.core.errors import BadInput
 from wavetank.core.output.brief import briefly, detail, joined, with_brief
 from wavetank.core.runs.step_cache import StepCache
 from wavetank.core.variants.convergence import NotConverged
-from wavetank.engine.client import Client, F, TimelineOutcome
+from wavetank.engine.client import Client, F, Failure, TimelineOutcome
 from wavetank.engine.coverage import Coverage
 from wavetank.engine.setup import Setup
 from wavetank.engine.slices import CONTROLLER_SLICE, ETCD_SLICE, Reduction, Scope, why_not_sliced
@@ -77,7 +77,9 @@ FAILED_ONLY_ON_SLICE = with_brief(
 )
 
 
-def search_reduced(client: Client[F], coverage: Coverage, search: Search[F]) -> TimelineOutcome[F]:
+def search_reduced[F: Failure](
+    client: Client[F], coverage: Coverage, search: Search[F]
+) -> TimelineOutcome[F]:
     """Call ``search`` for a slice of the client's cluster, and for the whole of it as needed."""
     if client.budget.reduces and client.budget.reads_only_etcd:
         return _search_etcd_slice(client, coverage, search) or search(client, coverage)
@@ -101,7 +103,7 @@ def search_reduced(client: Client[F], coverage: Coverage, search: Search[F]) -> 
     return search(client, coverage)
 
 
-def _search_etcd_slice(
+def _search_etcd_slice[F: Failure](
     client: Client[F], coverage: Coverage, search: Search[F], sliced: Reduction = ETCD_SLICE
 ) -> TimelineOutcome[F] | None:
     """Return the outcome from the slice for etcd, or None if the whole cluster must be searched."""
@@ -131,7 +133,7 @@ def _search_etcd_slice(
     return outcome
 
 
-def _search_controller_slice(
+def _search_controller_slice[F: Failure](
     client: Client[F], coverage: Coverage, search: Search[F]
 ) -> TimelineOutcome[F] | None:
     """Return the outcome from that slice, or None if the whole cluster must be searched."""
@@ -144,7 +146,7 @@ def _search_controller_slice(
     except OutsideSlice as outside:
         coverage.reduction = (_ran_on_whole(f"the test {outside.reads.everything}"),)
         return None
-    except (NotConverged, ProgramError):  # in the warm-up
+    except NotConverged, ProgramError:  # in the warm-up
         coverage.reduction = (_ran_on_whole("it does not start without nodes and workloads"),)
         return None
     has_workloads = leaves_out_objects(client.setups.under().start.config)
@@ -179,7 +181,7 @@ def _why_not_sliced(setup: Setup, has_patterns: bool) -> str:
     return why_not_sliced(setup)
 
 
-def _search_slices(
+def _search_slices[F: Failure](
     client: Client[F], coverage: Coverage, search: Search[F]
 ) -> TimelineOutcome[F] | str:
     """Search ever wider slices until one has all that the claims read, or return why none does."""
@@ -214,7 +216,7 @@ def _first_reads(client: Client[Any]) -> ClaimReads:
     return reads
 
 
-def _search_slice(
+def _search_slice[F: Failure](
     client: Client[F], coverage: Coverage, search: Search[F], reduction: Reduction
 ) -> tuple[TimelineOutcome[F], ClaimReads]:
     """Return the outcome on a slice, and the reads. If they have grown, it means nothing."""
@@ -225,7 +227,7 @@ def _search_slice(
             return TimelineOutcome(), outside.reads
 
 
-def _continue_on_whole(
+def _continue_on_whole[F: Failure](
     client: Client[F],
     coverage: Coverage,
     search: Search[F],
@@ -254,7 +256,7 @@ def _continue_on_whole(
         return search(client, coverage)
 
 
-def _play_first_singles(
+def _play_first_singles[F: Failure](
     client: Client[F], share: float = WHOLE_CLUSTER_SHARE
 ) -> tuple[TimelineOutcome[F], str]:
     """Return the outcome of the first single disturbances, and their count, such as ``3 of 4``."""
@@ -268,7 +270,9 @@ def _play_first_singles(
     return outcome, count
 
 
-def _sample_whole(client: Client[F], coverage: Coverage, whole: Reduction) -> TimelineOutcome[F]:
+def _sample_whole[F: Failure](
+    client: Client[F], coverage: Coverage, whole: Reduction
+) -> TimelineOutcome[F]:
     """Play the first single disturbances on the whole cluster, where all pods move."""
     with client.setups.reduced(whole):
         outcome, count = _play_first_singles(client)
@@ -324,7 +328,7 @@ def _listed(units: list[Unit]) -> str:
 # Failures.
 
 
-def repeat_on_slice(
+def repeat_on_slice[F: Failure](
     client: Client[F], sliced: Reduction, outcome: TimelineOutcome[F]
 ) -> TimelineOutcome[F]:
     """Return the slice's failure under assumptions that name the slice, so that it replays."""
@@ -353,7 +357,7 @@ def _describe_failure_on_slice(
     )
 
 
-def _repeat_on_whole(
+def _repeat_on_whole[F: Failure](
     client: Client[F], sliced: Reduction, outcome: TimelineOutcome[F]
 ) -> TimelineOutcome[F] | None:
     """Return a failure of the whole cluster with the disturbances of the slice's, if it has one."""

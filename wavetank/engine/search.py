@@ -7,7 +7,7 @@ from contextlib import suppress
 from attrs import evolve
 
 from wavetank.core.variants.convergence import NotConverged
-from wavetank.engine.client import Client, F, TimelineOutcome
+from wavetank.engine.client import Client, F, Failure, TimelineOutcome
 from wavetank.engine.climb import add_climb, add_climb_to_summary
 from wavetank.engine.coverage import Coverage
 from wavetank.engine.inside_summary import InsideCoverage
@@ -20,7 +20,7 @@ from wavetank.engine.timelines import new_timeline_search, play_search
 from wavetank.search.assumptions.assumptions import LUCKIEST, AssumptionSpace
 
 
-def search(client: Client[F], coverage: Coverage) -> TimelineOutcome[F]:
+def search[F: Failure](client: Client[F], coverage: Coverage) -> TimelineOutcome[F]:
     """Return the first failure, if there is one, and record what was covered in ``coverage``.
 
     The search begins on a slice if the cluster is large.
@@ -29,7 +29,7 @@ def search(client: Client[F], coverage: Coverage) -> TimelineOutcome[F]:
     return search_reduced(client, coverage, _search_singles if is_brief else _search_all_sizes)
 
 
-def _search_singles(client: Client[F], _coverage: Coverage) -> TimelineOutcome[F]:
+def _search_singles[F: Failure](client: Client[F], _coverage: Coverage) -> TimelineOutcome[F]:
     """Play the single disturbances under the assumptions that the client's budget selects."""
     assert client.budget.only_singles_under is not None
     selected = client.budget.only_singles_under(client.setups.space)
@@ -40,7 +40,7 @@ def _search_singles(client: Client[F], _coverage: Coverage) -> TimelineOutcome[F
     return TimelineOutcome()
 
 
-def _search_all_sizes(client: Client[F], coverage: Coverage) -> TimelineOutcome[F]:
+def _search_all_sizes[F: Failure](client: Client[F], coverage: Coverage) -> TimelineOutcome[F]:
     client.engine.restore_budget()
     order = SearchOrder(client)
     larger_sets = add_larger_sets(client, order)
@@ -63,7 +63,9 @@ def _search_all_sizes(client: Client[F], coverage: Coverage) -> TimelineOutcome[
     return search_margin(client, coverage) if client.budget.wants_margins else outcome
 
 
-def _search_with_closed_ports(client: Client[F], space: AssumptionSpace) -> TimelineOutcome[F]:
+def _search_with_closed_ports[F: Failure](
+    client: Client[F], space: AssumptionSpace
+) -> TimelineOutcome[F]:
     """Play single disturbances in which servers close their ports at SIGTERM, unless declared."""
     if space.ranges.endpoints is None or not any(space.undeclared_servers()):
         return TimelineOutcome()

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from functools import partial
-from typing import Any, TypeAlias
+from typing import Any
 
 from wavetank.core.output.brief import detail, joined, with_brief
 from wavetank.engine.coverage import COMBINATIONS, OTHER_PLACEMENTS, OTHER_TIMINGS, SearchScope
@@ -25,7 +25,7 @@ from wavetank.search.assumptions.placement_history import MAX_OPERATIONS
 from wavetank.search.timelines.coverage import TimelineCoverage
 from wavetank.search.timelines.search import SearchStage
 
-_Coverages: TypeAlias = Mapping[Assumptions, TimelineCoverage]
+type _Coverages = Mapping[Assumptions, TimelineCoverage]
 
 _LATER_STAGES = {SearchStage.VARIATIONS: "other timing", SearchStage.PAIRS: "pair"}
 _BRIEF_STAGES = {SearchStage.VARIATIONS: OTHER_TIMINGS, SearchStage.PAIRS: COMBINATIONS}

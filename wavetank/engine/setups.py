@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from functools import cached_property
-from typing import Generic
 
 from wavetank.core.variants.convergence import NotConverged
+from wavetank.engine.setup import Setup
 from wavetank.engine.slices import ReducedSetups, Reduction, S, Scope
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions, AssumptionSpace
 
@@ -15,7 +15,7 @@ MAX_CHOSEN_SETUPS = 12
 """Most set-ups with durations of single containers that are kept. Each random run has its own."""
 
 
-class Setups(Generic[S]):
+class Setups[S: Setup]:
     """Builds and keeps the variants of the set-up that ``given`` returns.
 
     ``reduction`` says where timelines are being played, or is None for the cluster as it is given.

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from enum import Enum, auto
 from functools import cached_property, lru_cache
-from typing import Any, Generic, TypeVar
+from typing import Any, TypeVar
 
 from attrs import evolve, frozen
 
@@ -88,7 +88,7 @@ class Reduction:
                 drain_seconds=None if (limit := fields["drain_seconds"]) is None else int(limit),
             )
             return Reduction(Scope.SLICE, reads, min(int(fields["disturbances"]), MAX_COUNT))
-        except (ValueError, OverflowError, LookupError, TypeError, AttributeError):
+        except ValueError, OverflowError, LookupError, TypeError, AttributeError:
             return None
 
 
@@ -113,7 +113,7 @@ def why_not_sliced(setup: Setup) -> str:
     return ""
 
 
-class ReducedSetups(Generic[S]):
+class ReducedSetups[S: Setup]:
     """Builds and keeps the reduced set-ups of one ``whole`` set-up."""
 
     def __init__(self, whole: S) -> None:
@@ -161,7 +161,7 @@ class ReducedSetups(Generic[S]):
             return None
         try:
             self.sliced(reduction, LUCKIEST)
-        except (NotConverged, LookupError, ValueError):  # an object is gone, or is rejected
+        except NotConverged, LookupError, ValueError:  # an object is gone, or is rejected
             return None
         return reduction
 

@@ -10,7 +10,7 @@ from attrs import evolve
 
 from wavetank.core.runs.step_cache import StepCache
 from wavetank.core.variants.convergence import NotConverged
-from wavetank.engine.client import Client, F, Play, TimelineOutcome
+from wavetank.engine.client import Client, F, Failure, Play, TimelineOutcome
 from wavetank.engine.progress import show_progress
 from wavetank.engine.search_order import SearchOrder
 from wavetank.engine.timelines import new_timeline_search, play_search
@@ -49,7 +49,9 @@ _CONDITIONS = {
 }
 
 
-def with_fewest_assumptions(client: Client[F], outcome: TimelineOutcome[F]) -> TimelineOutcome[F]:
+def with_fewest_assumptions[F: Failure](
+    client: Client[F], outcome: TimelineOutcome[F]
+) -> TimelineOutcome[F]:
     """Return the outcome of the same timeline without the assumptions that it does not need."""
     if (timeline := _failing_timeline(outcome)) is None:
         return outcome
@@ -206,11 +208,13 @@ def _passes(client: Client[Any], timeline: Timeline, duration: str, seconds: int
     return _failure_of(client, play, assumptions) is None and not has_missed_injection
 
 
-def _failure_under(client: Client[F], timeline: Timeline, assumptions: Assumptions) -> F | None:
+def _failure_under[F: Failure](
+    client: Client[F], timeline: Timeline, assumptions: Assumptions
+) -> F | None:
     return _failure_of(client, partial(play_timeline, timeline=timeline), assumptions)
 
 
-def _failure_of(client: Client[F], play: Play, assumptions: Assumptions) -> F | None:
+def _failure_of[F: Failure](client: Client[F], play: Play, assumptions: Assumptions) -> F | None:
     try:
         return client.play(play, StepCache(), assumptions)
     except NotConverged:

@@ -6,10 +6,10 @@ from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from itertools import count
 from math import inf
-from typing import Any, Generic
+from typing import Any
 
 from wavetank.core.output.brief import briefly, with_brief
-from wavetank.engine.client import Client, F, PassedElsewhere, Play, TimelineOutcome
+from wavetank.engine.client import Client, F, Failure, PassedElsewhere, Play, TimelineOutcome
 from wavetank.engine.progress import record_covered
 from wavetank.engine.slices import CONTROLLER_SLICE
 from wavetank.engine.turns import HEAD_START, Offer, Played, Search
@@ -91,7 +91,7 @@ def _part_of_leaders(client: Client[Any]) -> float:
     return LEADERS_SCALE / min(max(others, 1), MAX_SHARING_LEADERS)
 
 
-class TimelinePlayer(Generic[F]):
+class TimelinePlayer[F: Failure]:
     """Makes the offers of a ``client``, whose runs count for its summary if ``is_counted``."""
 
     def __init__(self, client: Client[F], *, is_counted: bool = True) -> None:
@@ -207,7 +207,7 @@ class TimelinePlayer(Generic[F]):
         return _played(outcome, work, timelines)
 
 
-def _played(
+def _played[F: Failure](
     outcome: TimelineOutcome[F], work: float, search: TimelineSearch | GuidedSearch
 ) -> Played[TimelineOutcome[F]]:
     return Played(None if outcome.failing_timeline is None else outcome, work, search.shown)
@@ -217,14 +217,14 @@ def _describe_progress(timelines: TimelineSearch) -> str:
     return timelines.coverage().describe_progress()
 
 
-def singles_search(
+def singles_search[F: Failure](
     offers: Iterator[Offer[TimelineOutcome[F]]], share: float = SHARES[Part.SINGLES]
 ) -> Search[TimelineOutcome[F]]:
     """Return the search that has these single disturbances."""
     return Search(briefly([STAGE_TITLES[SearchStage.SINGLES]])[0], offers, share)
 
 
-def play_search(
+def play_search[F: Failure](
     client: Client[F], timelines: TimelineSearch, is_counted: bool = True
 ) -> TimelineOutcome[F]:
     """Play the timelines under one set of assumptions, until one fails."""
@@ -236,7 +236,7 @@ def play_search(
     return player.play([singles_search(player.singles(timelines)), *later])
 
 
-def outcome_of(
+def outcome_of[F: Failure](
     client: Client[F],
     search: TimelineSearch | GuidedSearch,
     play: Play,

@@ -17,16 +17,13 @@ from heapq import merge
 from itertools import count
 from math import inf
 from operator import itemgetter
-from typing import Any, Generic, Never, TypeVar
+from typing import Any, Never
 
 from attrs import define, field, frozen
 
 from wavetank.core.output.brief import with_brief
 from wavetank.engine.progress import show_progress
 from wavetank.invariants.plurals import format_count
-
-F = TypeVar("F")
-F_co = TypeVar("F_co", covariant=True)
 
 BUDGET_BESIDE_CORE = 0.3
 """The part of the budget that may be spent before the core has ended. Many samples extend a run of
@@ -46,7 +43,7 @@ have the simplest causes.
 
 
 @frozen
-class Played(Generic[F_co]):
+class Played[F_co]:
     """How a run has ended: its ``failure``, if any, and its ``work``, in small steps of a cluster.
 
     ``shown`` has the situations that it has reached, or is None if its search records none. A batch
@@ -60,7 +57,7 @@ class Played(Generic[F_co]):
 
 
 @frozen
-class Offer(Generic[F_co]):
+class Offer[F_co]:
     """A run that the engine may ``play``. It plays no ``plan`` twice, and None is no plan.
 
     If workers may play it, ``upcoming`` yields what they need for this run and the following ones.
@@ -73,7 +70,7 @@ class Offer(Generic[F_co]):
 
 
 @define(eq=False)
-class Search(Generic[F_co]):
+class Search[F_co]:
     """One way to look for a failure, with a ``title`` for the status line.
 
     - ``offers``: yields None while it waits for another search. It is resumed after its last offer
@@ -138,7 +135,7 @@ class Engine:
         self._record = _Record()
         self._sampled = 0.0
 
-    def play(self, searches: Sequence[Search[F]]) -> F | None:
+    def play[F](self, searches: Sequence[Search[F]]) -> F | None:
         """Return the first failure, or None once none of these searches may play a further run.
 
         The sequence may grow meanwhile. Another call with it continues after the failure.

@@ -334,7 +334,7 @@ def _parse_posted_object(request: IncomingRequest, kind: str) -> dict[str, Any]:
     body = _decode_body(request)
     try:
         data = json.loads(body or "{}")
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         data = None
     if not isinstance(data, dict):
         raise BadRequestError(error_response(400, f"expected a {kind} as JSON"))
@@ -387,7 +387,7 @@ r"""Matches a surrogate escape (``\ud800``). Kubernetes reads an unpaired one as
 def _replace_lone_surrogates(text: str) -> str:
     try:
         normalized = json.dumps(json.loads(text), ensure_ascii=False)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return text
     return normalized.encode("utf-16", "surrogatepass").decode("utf-16", "replace")
 

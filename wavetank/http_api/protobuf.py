@@ -164,7 +164,7 @@ def _decode_embedded_json(data: int | bytes) -> Any:
     """Decode JSON embedded in protobuf, as in extensions and managed fields."""
     try:
         return json.loads(_as_string(data) or "null")
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         raise ProtobufDecodeError("invalid protobuf: embedded JSON is malformed") from None
 
 

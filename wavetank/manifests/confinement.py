@@ -108,5 +108,5 @@ def _is_tracked(link: str) -> bool:
     command = ("git", "--literal-pathspecs", "-C", folder, "ls-files", "--", name)
     try:
         return bool(subprocess.check_output(command, env=git_variables(), stderr=subprocess.PIPE))
-    except (OSError, subprocess.CalledProcessError):
+    except OSError, subprocess.CalledProcessError:
         return True

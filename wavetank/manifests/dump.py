@@ -139,7 +139,7 @@ class _ParsedDump:
                 # The pods of one template have the same passwords.
                 prefix = data["metadata"].get("generateName")
                 samples.setdefault((found[0].metadata.namespace, prefix or item.starts), data)
-            except (UnsupportedSyntax, Undecodable, LookupError, TypeError, AttributeError):
+            except UnsupportedSyntax, Undecodable, LookupError, TypeError, AttributeError:
                 found = self._read_with_regular_reader(item, place)
             self.objects += found
             self.places += [place] * len(found)

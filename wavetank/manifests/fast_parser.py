@@ -65,7 +65,7 @@ def parse_items(text: str) -> Iterator[ParsedItem]:
             if text.startswith("{", _skip_whitespace_and_mark(text, 0))
             else _BlockYamlParser().items(text)
         )
-    except (ValueError, RecursionError, BadInput):
+    except ValueError, RecursionError, BadInput:
         raise UnsupportedSyntax from None
 
 

@@ -84,7 +84,7 @@ def parse_scheduler_config(whole: Any, path: str) -> SchedulerConfig:
         raise BadInput(f"{path}: {field_path}: the field {error} is missing") from None
     except (ValueError, Undecodable) as error:
         raise BadInput(f"{path}: {field_path}: {error.args[0]}") from None
-    except (TypeError, AttributeError):
+    except TypeError, AttributeError:
         raise BadInput(
             f"{path}: {field_path}: does not match the {SCHEDULER_CONFIG_KIND} schema"
         ) from None

@@ -75,7 +75,7 @@ class _PlainTestTrials:
             try:
                 item.obj(**arguments | {_FIXTURE: factory})
                 factory.finish()
-            except (pytest.skip.Exception, pytest.xfail.Exception):
+            except pytest.skip.Exception, pytest.xfail.Exception:
                 return Refutation("the test is skipped")
             except BaseException as error:
                 if isinstance(error, BadInput) or not is_test_failure(error):

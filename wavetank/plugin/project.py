@@ -108,7 +108,7 @@ def _import_module(project: _Project, module: pytest.Module) -> None:
         with suppress(pytest.skip.Exception, SkipTest):
             _ = module.obj
             project.modules[module.path] = module
-    except (Exception, pytest.fail.Exception):
+    except Exception, pytest.fail.Exception:
         project.failed.append(module.path)
 
 

@@ -63,7 +63,7 @@ class RealClusterGuard:
         return (yield)
 
     @pytest.hookimpl(wrapper=True)
-    def pytest_runtest_setup(self, item: pytest.Item) -> Generator[None, None, None]:
+    def pytest_runtest_setup(self, item: pytest.Item) -> Generator[None]:
         """Report a fixture's refused request."""
         self._guard = None
         _serve_first(item)
@@ -71,7 +71,7 @@ class RealClusterGuard:
             yield
 
     @pytest.hookimpl(wrapper=True, tryfirst=True)
-    def pytest_runtest_call(self, item: pytest.Item) -> Generator[None, None, None]:
+    def pytest_runtest_call(self, item: pytest.Item) -> Generator[None]:
         """Report the test's refused request. The guard begins here if the test has no fixture."""
         if _uses_wavetank(item):
             self._end_after_fixtures(item)
@@ -80,7 +80,7 @@ class RealClusterGuard:
             yield
 
     @pytest.hookimpl(wrapper=True)
-    def pytest_runtest_teardown(self) -> Generator[None, None, None]:
+    def pytest_runtest_teardown(self) -> Generator[None]:
         """Report a request that was refused while the fixtures cleaned up."""
         with self._reporting():
             yield

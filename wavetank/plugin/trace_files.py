@@ -41,7 +41,7 @@ def is_trace_file(path: Path) -> bool:
         return False
     try:
         data = json.loads(text)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return bool(_TRACE_MARKER_PATTERN.search(text[:400])) or _has_trace_name(path)
     return isinstance(data, dict) and data.get("format") == "wavetank trace"
 

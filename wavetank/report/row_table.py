@@ -3,12 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable
-from typing import Any, Generic, TypeVar
-
-T = TypeVar("T", bound=Hashable)
+from typing import Any
 
 
-class RowTable(Generic[T]):
+class RowTable[T: Hashable]:
     """The distinct items so far. ``encode`` returns the row of an item."""
 
     def __init__(self, encode: Callable[[T], Any]) -> None:

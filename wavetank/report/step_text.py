@@ -5,14 +5,12 @@ from __future__ import annotations
 import re
 from collections.abc import Container, Iterator, Sequence
 from itertools import groupby
-from typing import Any, TypeVar
+from typing import Any
 
 from wavetank.core.output.brief import detail
 from wavetank.core.runs.recovery import RecoveryResult
 from wavetank.core.traces.trace import CONCURRENT_CLIENT_SUFFIX, Trace
 from wavetank.invariants.plurals import format_count
-
-T = TypeVar("T")
 
 MAX_LINE_LENGTH = 160
 """Maximum length of a step's line, in characters. The HTML page has the full text."""
@@ -50,7 +48,7 @@ def describe_cycle(verdict: RecoveryResult[Any]) -> str:
     return f"{last} {'seems' if is_single else 'seem'} to repeat forever"
 
 
-def omit_rows(rows: Sequence[T], hidden: Container[int], prefix: str = "") -> Iterator[T | str]:
+def omit_rows[T](rows: Sequence[T], hidden: Container[int], prefix: str = "") -> Iterator[T | str]:
     """Yield the rows, with one line for each run of several whose indexes are ``hidden``."""
     for is_hidden, indexes in groupby(range(len(rows)), hidden.__contains__):
         group = [rows[index] for index in indexes]

@@ -8,13 +8,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable, Iterator
 from math import inf
-from typing import TypeVar
-
-Failure = TypeVar("Failure")
-Candidate = TypeVar("Candidate")
 
 
-def shrink_greedily(
+def shrink_greedily[Failure, Candidate](
     failure: Failure,
     candidates: Callable[[Failure], Iterable[tuple[Candidate, Hashable]]],
     reproduce: Callable[[Candidate], Failure | None],

@@ -10,7 +10,7 @@ from contextlib import ExitStack, contextmanager
 from functools import partial
 from inspect import isasyncgenfunction, isgeneratorfunction, signature
 from types import FrameType
-from typing import TYPE_CHECKING, Any, TypeVar, cast
+from typing import TYPE_CHECKING, Any, cast
 
 from wavetank.core.errors import BadInput, errors_at
 from wavetank.core.traces.objects_read import FAILED_WAIT, report_failed_call
@@ -26,8 +26,6 @@ from wavetank.stateful.uses import ANY_READ, Use
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine
-
-T = TypeVar("T")
 
 
 def current_run_property() -> Any:
@@ -111,7 +109,7 @@ def wait_for_convergence(execution: Execution[Any], max_rounds: int) -> bool:
     return is_converged
 
 
-def run_concurrently(
+def run_concurrently[T](
     machine: ModelMachine[Any],
     functions: Sequence[Callable[[], T | Coroutine[Any, Any, T]]],
     pause: float | None,

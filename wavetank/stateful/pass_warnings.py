@@ -9,7 +9,7 @@ from __future__ import annotations
 import warnings
 from inspect import unwrap
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import TYPE_CHECKING, Any
 from weakref import WeakKeyDictionary
 
 from wavetank.core.errors import BadInput
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 PLAIN_TEST_ATTRIBUTE = "_wavetank_plain_test"
 """On the class that ``tank_simulation`` makes: the name of the test, and its function."""
 
-Gaps: TypeAlias = dict[str, str]
+type Gaps = dict[str, str]
 """For each thing that a test has declared or called, why it has had no effect, or "" if it has."""
 
 NO_ACCEPTED_REQUEST = "no accepted request"

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from functools import partial, wraps
 from inspect import iscoroutinefunction, isfunction, isgeneratorfunction
-from typing import TYPE_CHECKING, Any, TypeVar, overload
+from typing import TYPE_CHECKING, Any, overload
 
 from hypothesis.errors import InvalidDefinition
 from hypothesis.stateful import precondition, rule
@@ -22,7 +22,6 @@ from wavetank.stateful.options.rule_options import (
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine
 
-F = TypeVar("F", bound=Callable[..., Any])
 
 CALLS_USERS_FUNCTIONS = True
 """Gives a procedure that an installed package defines the simulated clock."""
@@ -31,11 +30,11 @@ _OPTION_NAMES = "restart_after, lost_replies and within"
 
 
 @overload
-def procedure(method: F, /) -> F: ...
+def procedure[F: Callable[..., Any]](method: F, /) -> F: ...
 
 
 @overload
-def procedure(
+def procedure[F: Callable[..., Any]](
     *,
     restart_after: int | None = None,
     lost_replies: bool = False,
@@ -128,7 +127,7 @@ def _declare_procedure(options: RuleOptions, arguments: dict[str, Any], method: 
     return as_rule(has_not_run(run))
 
 
-def atomic(method: F) -> F:
+def atomic[F: Callable[..., Any]](method: F) -> F:
     """Keep the search from injecting faults while this ``@rule`` runs. The summary says so::
 
     @atomic

@@ -218,7 +218,7 @@ class _MasterProblem:
             patience = (4 if is_first else 2) if unplaced_size > EPSILON else 1
             gain = costs[-1 - patience] - costs[-1] if len(costs) > patience else np.inf
             if unplaced_size <= EPSILON and spare > 0.05 * min(
-                self.kinds + len(self.names), self.nodes.sum()
+                self.kinds + len(self.names), float(self.nodes.sum())
             ):
                 return None
             if gain > 0.05 * abs(costs[-1]) + EPSILON:

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
-from typing import TypeVar
 
 import numpy as np
 
@@ -55,7 +54,6 @@ from wavetank.model.api.pod import TopologySpreadConstraint
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.grouping import group_pairs
 
-K = TypeVar("K")
 Constraints = Iterator[NodeRestriction | PlacementRule]
 
 
@@ -114,7 +112,7 @@ class FilterConstraints:
                 elif not constraint.allowed.all():
                     self.bars[constraint.group].append(constraint)
 
-    def _groups_by(self, keys_of: Callable[[PodGroup], Iterable[K]]) -> dict[K, list[int]]:
+    def _groups_by[K](self, keys_of: Callable[[PodGroup], Iterable[K]]) -> dict[K, list[int]]:
         """Return the pending groups that have each key."""
         return group_pairs((key, g) for g, group in self.groups.items() for key in keys_of(group))
 

@@ -129,7 +129,7 @@ def pod_removed_only_if_terminal_or_zero_grace(
     sees=(ApiEvent,),
     only=Only(requests=(Delete, Bind)),
 )
-def uid_precondition_is_enforced(nothing: None, seen: ApiEvent) -> Generator[str, None, None]:
+def uid_precondition_is_enforced(nothing: None, seen: ApiEvent) -> Generator[str]:
     """A deletion or binding with a UID precondition never affects an object with another UID."""
     request: Any = seen.request
     is_target = isinstance(request, Bind) or (request.kind, request.key) == (seen.kind, seen.key)

@@ -88,9 +88,7 @@ def uids_given(
     ghosts=(uids_given,),
     only=Only(verbs=("created",)),
 )
-def uids_are_never_reused(
-    nothing: None, seen: ApiEvent, given: UidSet
-) -> Generator[str, None, None]:
+def uids_are_never_reused(nothing: None, seen: ApiEvent, given: UidSet) -> Generator[str]:
     """A UID is never assigned to a second object.
 
     The API server's internal objects have no UID.

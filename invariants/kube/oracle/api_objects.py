@@ -7,7 +7,7 @@ A *type* is a scalar's name, a struct's name with its group and version (``core/
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
-from typing import Any, TypeAlias
+from typing import Any
 
 from wavetank.model.api.quantity import parse_quantity
 from wavetank.model.api.schema.openapi import FieldSchema, struct_fields, struct_name_of
@@ -16,7 +16,7 @@ from wavetank.model.json_data import value_at_path as value_at_path
 SERVER_ALLOCATED = "ANY"
 """Stands for a value that the API server chooses."""
 
-Lister: TypeAlias = Callable[[str], Mapping[str, Any]]
+type Lister = Callable[[str], Mapping[str, Any]]
 """Returns the objects of a kind that a request can depend on, by name."""
 
 _UNTYPED_FIELD = FieldSchema("")

@@ -6,7 +6,7 @@ Sources: RFC 7386, RFC 6902, and the documentation of strategic merge patch and 
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from typing import Any, TypeAlias
+from typing import Any
 
 from wavetank.invariants.kube.oracle.api_objects import (
     field_schema_of,
@@ -17,7 +17,7 @@ from wavetank.model.api.json_text import parse_json
 from wavetank.model.api.schema.openapi import FieldSchema
 from wavetank.model.json_data import deep_copy_json
 
-OwnedPath: TypeAlias = tuple[str, ...]
+type OwnedPath = tuple[str, ...]
 """A path in ``fieldsV1``, such as ``("f:spec", "f:replicas")``.
 
 ``f:`` selects a field, ``v:`` a list item by its value, and ``k:`` a list item by its keys.

@@ -27,7 +27,7 @@ def mask_differences(one: Any, other: Any) -> Any:
     if isinstance(one, dict) and isinstance(other, dict):
         return {name: mask_differences(one.get(name), other.get(name)) for name in {**one, **other}}
     if isinstance(one, list) and isinstance(other, list) and len(one) == len(other):
-        return list(map(mask_differences, one, other))
+        return list(map(mask_differences, one, other, strict=False))
     return one if one == other else WILDCARD
 
 

@@ -5,7 +5,7 @@ Source: Kubernetes documentation (Owners and Dependents).
 
 from __future__ import annotations
 
-from typing import Any, TypeVar
+from typing import Any
 
 from wavetank.invariants.selection import selector_matches
 from wavetank.model.api.batch import CronJob, Job
@@ -42,10 +42,7 @@ def has_controller_uid(obj: Any, uid: str) -> bool:
     return owner is not None and owner.uid == uid
 
 
-Obj = TypeVar("Obj")
-
-
-def selected_dependents(view: View, owner: Any, kind: type[Obj]) -> list[Obj]:
+def selected_dependents[Obj](view: View, owner: Any, kind: type[Obj]) -> list[Obj]:
     """Return the cached objects of this kind that the owner controls and still selects."""
     found: list[Any] = [
         obj for obj in view.managed_by(kind, owner.metadata.uid) if is_controlled_by(obj, owner)

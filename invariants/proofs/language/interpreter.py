@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from functools import cache
-from typing import Any, TypeAlias
+from typing import Any
 
 import z3
 
@@ -26,7 +26,7 @@ from wavetank.invariants.proofs.language.system import (
 )
 from wavetank.model.frozen_map import FrozenMap
 
-ConcreteState: TypeAlias = FrozenMap[str, Any]
+ConcreteState = FrozenMap[str, Any]
 """A concrete state: the value of each symbol and the elements of each sort, by name."""
 
 

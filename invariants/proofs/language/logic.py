@@ -7,12 +7,12 @@ write ``(x > 0) & (y > 0)``.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from typing import Any, TypeAlias
+from typing import Any
 
 import z3
 from attrs import frozen
 
-Expr: TypeAlias = Any
+type Expr = Any
 """A z3 term or formula, or a Python integer or Boolean."""
 
 

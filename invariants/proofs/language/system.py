@@ -15,7 +15,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from copy import copy
 from inspect import signature
-from typing import Any, NoReturn, TypeVar
+from typing import Any, NoReturn
 
 import z3
 from attrs import frozen
@@ -23,8 +23,6 @@ from attrs import frozen
 from wavetank.invariants.proofs.language.logic import BOOL, Expr, Sort, exists, forall
 from wavetank.invariants.proofs.language.logic import InvalidProofError as InvalidProofError
 from wavetank.invariants.proofs.language.truth_values import forbid_truth_values
-
-F = TypeVar("F", bound=Callable[..., Any])
 
 
 @frozen
@@ -245,27 +243,27 @@ class Proof:
             raise InvalidProofError(f"{name} needs sorts, as in variable({name!r}, INT)")
         self.symbols[name] = Symbol(name, tuple(sorts[:-1]), sorts[-1], is_constant)
 
-    def axiom(self, *sorts: Sort) -> Callable[[F], F]:
+    def axiom[F: Callable[..., Any]](self, *sorts: Sort) -> Callable[[F], F]:
         """Declare an assumption about the constants, for all arguments of these sorts."""
         return _declaring_decorator(self.axioms, sorts)
 
-    def initially(self, *sorts: Sort) -> Callable[[F], F]:
+    def initially[F: Callable[..., Any]](self, *sorts: Sort) -> Callable[[F], F]:
         """Declare a condition on the initial states."""
         return _declaring_decorator(self.initial, sorts)
 
-    def action(self, *sorts: Sort) -> Callable[[F], F]:
+    def action[F: Callable[..., Any]](self, *sorts: Sort) -> Callable[[F], F]:
         """Declare an action, which may be taken with any arguments that satisfy its guards."""
         return _declaring_decorator(self.actions, sorts)
 
-    def invariant(self, *sorts: Sort) -> Callable[[F], F]:
+    def invariant[F: Callable[..., Any]](self, *sorts: Sort) -> Callable[[F], F]:
         """Declare one conjunct of the inductive invariant."""
         return _declaring_decorator(self.invariants, sorts)
 
-    def theorem(self, *sorts: Sort) -> Callable[[F], F]:
+    def theorem[F: Callable[..., Any]](self, *sorts: Sort) -> Callable[[F], F]:
         """Declare a safety property that must follow from the inductive invariant."""
         return _declaring_decorator(self.theorems, sorts)
 
-    def hint(self, *sorts: Sort) -> Callable[[F], F]:
+    def hint[F: Callable[..., Any]](self, *sorts: Sort) -> Callable[[F], F]:
         """Declare what a printed counterexample should satisfy if it can. No proof relies on it."""
         return _declaring_decorator(self.hints, sorts)
 
@@ -294,7 +292,7 @@ class Proof:
         """
         self.bugs.append(SeededBug(id, title, action, drops))
 
-    def example(self, run: F) -> F:
+    def example[F: Callable[..., Any]](self, run: F) -> F:
         """Declare a function that returns an ``Execution``, or a list, that takes every action."""
         self.example_run = run
         return run
@@ -336,7 +334,7 @@ class Proof:
         return Action(name, parameters, arguments, s._guards, tuple(s._assignments), s._ensures, s)
 
 
-def _declaring_decorator(
+def _declaring_decorator[F: Callable[..., Any]](
     group: dict[str, DeclaredFormula], sorts: tuple[Sort, ...]
 ) -> Callable[[F], F]:
     """Return a decorator that records a function in ``group`` under its own name."""

@@ -417,7 +417,7 @@ def _max_unavailable(owner: DaemonSet, nodes: int) -> int:
     sees=(Asked,),
     by=("daemonset-controller",),
 )
-def daemonset_status_matches_cache(nothing: None, seen: Asked) -> Generator[str, None, None]:
+def daemonset_status_matches_cache(nothing: None, seen: Asked) -> Generator[str]:
     """A DaemonSet's status counts the nodes that should run, do run and have an available pod.
 
     If a node has several pods, a bound pod counts before an unbound one, and then the oldest.

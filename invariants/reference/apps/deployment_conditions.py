@@ -58,7 +58,7 @@ from wavetank.model.client.observed import Asked
     sees=(Asked,),
     by=("deployment-controller",),
 )
-def deployment_status_sums_replicasets(nothing: None, seen: Asked) -> Generator[str, None, None]:
+def deployment_status_sums_replicasets(nothing: None, seen: Asked) -> Generator[str]:
     """A Deployment's status sums up its ReplicaSets, and its Available condition matches that
     sum.
     """

@@ -176,9 +176,7 @@ def _check_controller_revisions(
     sees=(Asked,),
     by=(DEPLOYMENT_CONTROLLER, *CONTROLLER_REVISION_OWNERS),
 )
-def revision_pruning_keeps_revisions_in_use(
-    nothing: None, seen: Asked
-) -> Generator[str, None, None]:
+def revision_pruning_keeps_revisions_in_use(nothing: None, seen: Asked) -> Generator[str]:
     """Only old revisions that have no pods are deleted.
 
     A Deployment deletes only those beyond revisionHistoryLimit, and none during a rollout.

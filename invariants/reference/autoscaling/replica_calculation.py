@@ -501,7 +501,9 @@ def _check_status(
         found = reported.get(type, ("unset", ""))
         if found != (value, reason or found[1]):
             yield f"{event.sentence()}, with {type}={' '.join(found)}; expected {value} {reason}"
-    readings = tuple(map(_reported_metric_reading, status.current_metrics, scaler.spec.metrics))
+    readings = tuple(
+        map(_reported_metric_reading, status.current_metrics, scaler.spec.metrics, strict=False)
+    )
     if state.readings and readings != state.readings:
         yield (
             f"{event.sentence()}, with the (value, utilization) {readings} in currentMetrics; "

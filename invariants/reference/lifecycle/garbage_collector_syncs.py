@@ -32,7 +32,7 @@ from wavetank.model.stored_names import stored_name
     sees=(Asked,),
     by=GARBAGE_COLLECTORS,
 )
-def gc_deletes_with_uid_precondition(nothing: None, seen: Asked) -> Generator[str, None, None]:
+def gc_deletes_with_uid_precondition(nothing: None, seen: Asked) -> Generator[str]:
     """The garbage collector always deletes with a UID precondition."""
     request = seen.request
     if isinstance(request, Delete) and seen.process in GARBAGE_COLLECTORS and request.uid is None:

@@ -77,9 +77,7 @@ def scheduler_binds_only_to_nodes_passing_filters(
     sees=(Asked,),
     by=("scheduler",),
 )
-def scheduler_respects_volume_topology_and_limits(
-    nothing: None, seen: Asked
-) -> Generator[str, None, None]:
+def scheduler_respects_volume_topology_and_limits(nothing: None, seen: Asked) -> Generator[str]:
     """The scheduler binds a pod only to a node that can reach and attach the pod's volumes."""
     request, view = seen.request, seen.view
     if not isinstance(request, Bind) or CLAIM not in view.kinds:

@@ -61,7 +61,7 @@ MIN_PRIORITY = -(2**31)
 )
 def preemption_selects_lower_priority_victims_in_cache(
     nothing: None, seen: MakesRoom
-) -> Generator[str, None, None]:
+) -> Generator[str]:
     """Every preemption victim has a lower priority than the preemptor."""
     pod = seen.view.get(Pod, seen.pod)
     for key in seen.victims:

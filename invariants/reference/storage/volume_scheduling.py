@@ -40,9 +40,7 @@ _ALL_BOUND_REASON = "all are bound"
 @history(
     "kube", source=f"{VOLUME_BINDER_SOURCE}: BindPodVolumes", sees=(Asked,), by=(SCHEDULER_PROCESS,)
 )
-def scheduler_binds_pod_only_after_its_pvcs(
-    nothing: None, seen: Asked
-) -> Generator[str, None, None]:
+def scheduler_binds_pod_only_after_its_pvcs(nothing: None, seen: Asked) -> Generator[str]:
     """A pod is bound only after its PVCs are.
 
     For each unbound PVC, the scheduler reserves the smallest matching volume that the node can

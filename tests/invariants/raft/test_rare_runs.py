@@ -37,22 +37,22 @@ class ScriptedGroup:
         self.run = Run(RAFT, RaftConfig(**config), Checker.of(RAFT, invariants_for(RAFT, anomaly)))
         self.do(TimeOut(1)).among(*self.run.state.ids)
 
-    def do(self, *actions: Action) -> "ScriptedGroup":
+    def do(self, *actions: Action) -> ScriptedGroup:
         for action in actions:
             assert [each.evidence for each in self.run.step(action)] == []
         return self
 
-    def all_of(self, *actions: Action) -> "ScriptedGroup":
+    def all_of(self, *actions: Action) -> ScriptedGroup:
         """These, for as long as one is possible."""
         while due := [each for each in actions if RAFT.why_not(self.run.state, each) is None]:
             self.do(due[0])
         return self
 
-    def among(self, *awake: int) -> "ScriptedGroup":
+    def among(self, *awake: int) -> ScriptedGroup:
         chores = (kind(i) for kind in (Sync, HearDisk, Apply) for i in awake)
         return self.all_of(*chores, *(Deliver(a, b) for a in awake for b in awake))
 
-    def heard_by(self, member: int) -> "ScriptedGroup":
+    def heard_by(self, member: int) -> ScriptedGroup:
         """It acknowledges what member 1 has sent so far."""
         return self.all_of(Deliver(1, member), Sync(member)).all_of(Deliver(member, 1))
 

@@ -120,7 +120,12 @@ def test_old_unknown_fields_count_only_if_the_change_makes_them_fail(old, option
         write({"app.yaml": gitops_object("Application", spec)})
         return read(as_files({"web/a.yaml": [workload(own)]}))
 
-    versions = map(version, (container(**old), container(Ports=[1], Env=1, args=["new"])), options)
+    versions = map(
+        version,
+        (container(**old), container(Ports=[1], Env=1, args=["new"])),
+        options,
+        strict=False,
+    )
     pair, _ = without_dropped_fields(EnvironmentPair(*(each.environments[0] for each in versions)))
     assert len(pair.changed) == 1
     assert bool(pair.new.manifests().of_kind("Deployment")) == is_read

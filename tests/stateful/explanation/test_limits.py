@@ -105,7 +105,7 @@ def test_a_rule_that_skips_beyond_a_limit_leaves_the_pass(app, leave):
     machine = restarted(app, workload("web", 1, READY | LIVE), release=release, **options)
     try:
         summary = run_test(machine, is_brief=True)
-    except (pytest.skip.Exception, pytest.xfail.Exception):
+    except pytest.skip.Exception, pytest.xfail.Exception:
         pytest.fail("a run beyond the assumed start-up has changed the verdict")
     assert " held " in summary
 

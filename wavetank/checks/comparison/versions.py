@@ -224,7 +224,7 @@ def _mask_random_values(old: Any, second: Any, new: Any) -> Any:
         }
     if isinstance(old, list):
         return (
-            list(map(_mask_random_values, old, second, new))
+            list(map(_mask_random_values, old, second, new, strict=False))
             if len(old) == len(second) == len(new)
             else old
         )

@@ -153,7 +153,7 @@ class Upgrade:
 
 def manifest_entries(manifests: Manifests) -> dict[str, ManifestEntry]:
     """Return the named objects by kind and key."""
-    entries = map(ManifestEntry, manifests.objects, manifests.places)
+    entries = map(ManifestEntry, manifests.objects, manifests.places, strict=False)
     return {each.name: each for each in entries if each.obj.metadata.name}
 
 

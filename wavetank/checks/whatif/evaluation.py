@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Sequence
 from itertools import cycle, islice
-from typing import TypeAlias
 
 from attrs import define, evolve, field
 
@@ -33,7 +32,7 @@ from wavetank.manifests.inventory.assumptions import ASSUME_BARE_PODS_RESCHEDULE
 from wavetank.manifests.inventory.devices import list_missing_dra_inputs
 from wavetank.manifests.inventory.pod_index import Owner
 
-NodeOperation: TypeAlias = Callable[[PlannedCluster], None]
+type NodeOperation = Callable[[PlannedCluster], None]
 
 MAX_STEPS_FOR_RETRY = 3_000
 """The number of steps up to which an operation is retried in other orders and with more nodes."""

@@ -3,9 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from typing import TypeVar
-
-T = TypeVar("T")
 
 
 def halvings(size: int) -> Iterator[int]:
@@ -13,7 +10,7 @@ def halvings(size: int) -> Iterator[int]:
     return (size >> shift for shift in range(size.bit_length()))
 
 
-def without_chunks(
+def without_chunks[T](
     current: Callable[[], Sequence[T]], sizes: Iterable[int]
 ) -> Iterator[tuple[T, ...]]:
     """Yield the items without each chunk of each size, from the last chunk to the first.

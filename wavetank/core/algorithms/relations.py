@@ -3,13 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from typing import TypeVar
-
-K = TypeVar("K")
-T = TypeVar("T")
 
 
-def reachable(roots: Iterable[T], successors: Callable[[T], Iterable[T]]) -> list[T]:
+def reachable[T](roots: Iterable[T], successors: Callable[[T], Iterable[T]]) -> list[T]:
     """Return the roots and everything that they lead to, once each.
 
     The order is depth first, beginning with the last root and with the last successor.
@@ -23,7 +19,9 @@ def reachable(roots: Iterable[T], successors: Callable[[T], Iterable[T]]) -> lis
     return list(found)
 
 
-def shortest_cycle(start: K, edges: Mapping[K, Sequence[T]], target: Callable[[T], K]) -> list[T]:
+def shortest_cycle[K, T](
+    start: K, edges: Mapping[K, Sequence[T]], target: Callable[[T], K]
+) -> list[T]:
     """Return the fewest edges that lead from a node back to it, or none if there is no such way.
 
     ``edges`` has those that leave each node. Of equally short cycles, the earlier edges win.

@@ -5,12 +5,9 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Iterable, Iterator
 from itertools import islice
-from typing import TypeVar
-
-T = TypeVar("T")
 
 
-def interleave(rows: Iterable[Iterator[T]]) -> Iterator[T]:
+def interleave[T](rows: Iterable[Iterator[T]]) -> Iterator[T]:
     """Lazily yield the first item of each iterator, then the second of each, and so on."""
     waiting = deque(rows)
     while waiting:

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from hashlib import blake2b
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
-ProbeSite: TypeAlias = tuple[int, str, str, tuple[str, ...]]
+type ProbeSite = tuple[int, str, str, tuple[str, ...]]
 """An instrumented expression: its line, function and text, and one outcome for each goal."""
 
 ENTERED_OUTCOME = "entered"

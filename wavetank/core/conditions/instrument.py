@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import ast
 from copy import deepcopy
-from typing import Any, TypeAlias, TypeVar
+from typing import Any
 
 from wavetank.core.conditions import syntax
 from wavetank.core.conditions.goals import (
@@ -27,9 +27,8 @@ from wavetank.core.conditions.goals import (
 PROBE_LAMBDA_MARKER = "_probe_only_reads"
 """The parameter that marks an inserted lambda. Default: ``is_read_only_expression(body)``."""
 
-AstNodeT = TypeVar("AstNodeT", bound=ast.AST)
 
-MaskingChecks: TypeAlias = tuple[ast.expr, ...]
+type MaskingChecks = tuple[ast.expr, ...]
 """Lambdas that all return true if no later operand masks a condition."""
 
 _LOAD, _OR, _NOT = ast.Load(), ast.Or(), ast.Not()
@@ -46,7 +45,7 @@ def instrument(source: bytes, filename: str, thorough: bool) -> tuple[ast.Module
     return tree, transformer.sites
 
 
-def _copy_location(new: AstNodeT, old: Any) -> AstNodeT:
+def _copy_location[AstNodeT: ast.AST](new: AstNodeT, old: Any) -> AstNodeT:
     """Give a new node the position of an old one. This is faster than ``ast.copy_location``."""
     node: Any = new
     node.lineno, node.col_offset = old.lineno, old.col_offset
@@ -82,7 +81,7 @@ class _ProbeInserter:
         self._thorough = thorough
         self._goal_count = 0
         self._scope = ""
-        self._in_function = self._in_f_string = self._returns_bool = False
+        self._in_function = self._returns_bool = False
 
     def visit(self, node: Any) -> Any:
         """Return the replacement of a node whose value is used."""
@@ -94,7 +93,7 @@ class _ProbeInserter:
             return visitor(node)
         return self.children(node)
 
-    def children(self, node: AstNodeT, skip: str = "") -> AstNodeT:
+    def children[AstNodeT: ast.AST](self, node: AstNodeT, skip: str = "") -> AstNodeT:
         """Replace the children of a node, except those in the field ``skip``."""
         for name in node._fields:
             if name != skip and name not in _SKIPPED_FIELDS:
@@ -106,8 +105,6 @@ class _ProbeInserter:
         return node
 
     def _text(self, node: Any) -> str:
-        if self._in_f_string:  # where Python 3.11 gives unreliable positions
-            return ast.unparse(node)
         lines = self._lines[node.lineno - 1 : node.end_lineno]
         lines[-1] = lines[-1][: node.end_col_offset]
         lines[0] = lines[0][node.col_offset :]
@@ -158,12 +155,6 @@ class _ProbeInserter:
 
     def _visit_classdef(self, node: ast.ClassDef) -> ast.AST:
         return self._transform_definition(node, node.name, False)
-
-    def _visit_joinedstr(self, node: ast.JoinedStr) -> ast.AST:
-        outer, self._in_f_string = self._in_f_string, True
-        self.children(node)
-        self._in_f_string = outer
-        return node
 
     # Conditions
 

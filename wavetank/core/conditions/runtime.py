@@ -87,7 +87,7 @@ def probe_globals(log: GoalHitLog, offset: int, count: int) -> dict[str, Any]:
     def size(goal: int, members: Any) -> Any:
         try:
             length = len(members)
-        except (TypeError, OverflowError):
+        except TypeError, OverflowError:
             log.unsized.add(offset + goal)
             return members
         # The offsets 0, 1 and 2 mean none, one and several.

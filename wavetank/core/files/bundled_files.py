@@ -42,7 +42,7 @@ def is_existing_path(name: str) -> bool:
     """Return whether ``name`` is an existing file or directory, local or bundled."""
     try:
         return resolve_bundled(Path(name)).exists()
-    except (OSError, ValueError):  # too long or contains a null character: not a file name
+    except OSError, ValueError:  # too long or contains a null character: not a file name
         return False
 
 

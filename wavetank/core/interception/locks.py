@@ -13,13 +13,11 @@ from _thread import LockType, RLock
 from collections.abc import Callable
 from contextlib import suppress
 from types import FrameType
-from typing import Any, NamedTuple, Protocol, TypeVar
+from typing import Any, NamedTuple, Protocol
 from weakref import WeakKeyDictionary
 
 from wavetank.core.interception.patches import Patches
 from wavetank.core.interception.simulator import Threads
-
-T = TypeVar("T")
 
 acquire_really = LockType.acquire
 """Acquires a ``Lock`` without the scheduler."""
@@ -32,7 +30,7 @@ _CONDITION_METHODS = ("acquire", "release", "_is_owned", "_release_save", "_acqu
 class LockPolicy(Protocol):
     """What a simulator with several processes decides about their locks."""
 
-    def own_lock(self, lock: T) -> T:
+    def own_lock[T](self, lock: T) -> T:
         """Return the lock that the caller's process has in the place of this one."""
 
     def is_watched(self, caller: FrameType) -> bool:

@@ -10,7 +10,7 @@ from contextlib import ExitStack
 from functools import partial
 from traceback import walk_stack
 from types import BuiltinFunctionType, FrameType
-from typing import Any, TypeAlias
+from typing import Any
 
 from wavetank.core.interception.built_ins import BuiltInFunction as BuiltInFunction
 from wavetank.core.interception.built_ins import look_up_initializer, note_type_modified
@@ -20,7 +20,7 @@ _ABSENT = object()
 _IMMUTABLE_TYPE = 1 << 8
 """``Py_TPFLAGS_IMMUTABLETYPE``."""
 
-_Replacements: TypeAlias = dict[str, Callable[..., Any]]
+type _Replacements = dict[str, Callable[..., Any]]
 
 _replacements: defaultdict[object, list[_Replacements]] = defaultdict(list)
 """The present replacements of each owner's functions. The newest are last."""

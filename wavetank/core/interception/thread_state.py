@@ -17,7 +17,6 @@ from contextlib import contextmanager
 from functools import cache
 from itertools import count
 from typing import Any, NamedTuple
-from weakref import getweakrefcount
 
 from wavetank.core.interception.patches import BuiltInFunction, Patches
 from wavetank.core.interception.threads import join_really, start_really
@@ -31,30 +30,11 @@ _identifiers = count(1)
 """None is used twice, so a cache by thread has nothing from an earlier simulation."""
 
 _thread_state = ctypes.PYFUNCTYPE(ctypes.c_void_p)(("PyThreadState_Get", ctypes.pythonapi))
-_thread_dict = ctypes.PYFUNCTYPE(ctypes.c_void_p)(("PyThreadState_GetDict", ctypes.pythonapi))
 _release = ctypes.PYFUNCTYPE(None, ctypes.c_void_p)(("Py_DecRef", ctypes.pythonapi))
 
 
-class _LocalsInDict:
-    """Up to Python 3.12, the thread's dict has an entry for each ``threading.local``."""
-
-    def __init__(self) -> None:
-        self._present = ctypes.cast(_thread_dict(), ctypes.py_object).value
-        self._saved: dict[str, object] = {}
-
-    def swap(self) -> None:
-        names = [each for each in self._present if str(each).startswith("thread.local.")]
-        # A name has the address of its object, which may have been freed, and then be reused.
-        live = {name: each for name, each in self._saved.items() if getweakrefcount(each)}
-        self._saved = {name: self._present.pop(name) for name in names}
-        self._present.update(live)
-
-    def clear(self) -> None:
-        self._saved.clear()
-
-
-class _LocalsByKey:
-    """Later, the thread's state has ``threading_local_key`` and ``threading_local_sentinel``."""
+class _Locals:
+    """The thread's state has ``threading_local_key`` and ``threading_local_sentinel``."""
 
     def __init__(self) -> None:
         self._present = (ctypes.c_void_p * 2).from_address(_thread_state() + _offset_of_key())
@@ -169,7 +149,7 @@ class ThreadState:
             self.thread = thread
             _start_and_finish(thread)
         vars(self.thread)["_ident"] = self.ident
-        self._locals = _LocalsByKey() if sys.version_info >= (3, 13) else _LocalsInDict()
+        self._locals = _Locals()
         self._asyncio = AsyncioState()
         states.add(self)
 

@@ -10,7 +10,7 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from contextvars import ContextVar
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING
 
 from wavetank.core.context_variables import setting
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from rich.console import Console
     from rich.live import Live
 
-StatusLine: TypeAlias = AbstractContextManager[Callable[[str], None]]
+type StatusLine = AbstractContextManager[Callable[[str], None]]
 """Yields a function that replaces the text of one line, and removes the line at its end."""
 
 _OPEN_LINE: ContextVar[Callable[[], StatusLine] | None] = ContextVar("status_line", default=None)

@@ -10,14 +10,11 @@ import warnings
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from functools import partial
-from typing import Any, BinaryIO, Generic, TypeVar
+from typing import Any, BinaryIO
 
 from wavetank.core.interrupts.signals import STOP_SIGNALS, uninterrupted
 from wavetank.core.platforms import require_posix
 from wavetank.core.processes.watchdog import register_cleanup, stop_watchdog, unregister_cleanup
-
-T = TypeVar("T")
-R = TypeVar("R")
 
 MEMORY_LIMIT_BYTES = 4 << 30
 """Data limit in bytes for a fork with a time limit, because a mutant may grow a list forever."""
@@ -27,7 +24,9 @@ CLEANUP_GRACE_S = 10
 
 
 @contextmanager
-def forked_map(function: Callable[[T], R], items: Sequence[T], jobs: int) -> Iterator[Iterator[R]]:
+def forked_map[T, R](
+    function: Callable[[T], R], items: Sequence[T], jobs: int
+) -> Iterator[Iterator[R]]:
     """Yield an iterator over the results, in order. Leaving the block kills the workers.
 
     This process is one of the ``jobs``. It also computes whatever a worker fails to deliver, so an
@@ -58,7 +57,7 @@ def forked_map(function: Callable[[T], R], items: Sequence[T], jobs: int) -> Ite
         yield map(result_of, range(len(items)))
 
 
-class ForkedCall(Generic[R]):
+class ForkedCall[R]:
     """A call that runs in a fork, and may start processes there. It ends when this process does."""
 
     def __init__(self, function: Callable[[], R]) -> None:
@@ -97,7 +96,7 @@ class ForkedCall(Generic[R]):
                 unregister_cleanup(self._child)
 
 
-def run_in_fork(work: Callable[[], Iterable[T]], seconds: float | None = None) -> Iterator[T]:
+def run_in_fork[T](work: Callable[[], Iterable[T]], seconds: float | None = None) -> Iterator[T]:
     """Run ``work`` in a fork, yield its items, and re-raise its exception.
 
     Raises ``ChildProcessError`` if the fork dies, which it does after ``seconds`` of CPU time.
@@ -142,7 +141,7 @@ def fork_child(work: Callable[[], int | None]) -> int:
 
     The exit code is the result of ``work``, or 255 if it raises an exception.
     """
-    # Python 3.12 warns of any thread, such as the idle one of an xdist worker.
+    # Python warns of any thread, such as the idle one of an xdist worker.
     with warnings.catch_warnings(action="ignore", category=DeprecationWarning):
         child = os.fork()
     if not child:
@@ -186,7 +185,7 @@ def send_results(work: Callable[[], Iterable[object]], descriptor: int) -> None:
             pickle.dump(error, pipe)
 
 
-def receive_results(descriptor: int) -> Iterator[T]:
+def receive_results[T](descriptor: int) -> Iterator[T]:
     """Yield the items that :func:`send_results` wrote, and re-raise an exception."""
     with open(descriptor, "rb") as pipe:
         while pipe.peek(1):

@@ -17,19 +17,19 @@ from wavetank.invariants.evaluation import Finding
 from wavetank.model.interface import Action, Model, W
 
 
-def pending_actions(model: Model[W], state: W) -> tuple[Action, ...]:
+def pending_actions[W](model: Model[W], state: W) -> tuple[Action, ...]:
     """Return the pending actions in a state. A schedule counts as taken only as a whole."""
     due = dict.fromkeys(model.recovery(state))
     return tuple(action for action in due if model.why_not(state, action) is None)
 
 
-def is_fault(model: Model[W], action: Action) -> bool:
+def is_fault[W](model: Model[W], action: Action) -> bool:
     """Return whether the action is a fault. A loop may contain any other action."""
     rule = model.rule_of(action)
     return rule is not None and rule.fault is not None
 
 
-def apply_action(
+def apply_action[W](
     checker: Checker[W], readings: CheckerState, state: W, action: Action
 ) -> tuple[CheckerState, W]:
     """Return the readings and the state after all small steps of an enabled action."""
@@ -39,7 +39,7 @@ def apply_action(
     return readings, state
 
 
-def check_loop_or_recovery(
+def check_loop_or_recovery[W](
     checker: Checker[W], readings: CheckerState, state: W, loop: tuple[Action, ...]
 ) -> RecoveryResult[W]:
     """Return a livelock if ``loop`` is a fair cycle in which some invariant does not hold stably.
@@ -52,7 +52,7 @@ def check_loop_or_recovery(
     return RecoveryResult("livelock", findings, 1, loop, state, (len(loop),), cycle=1)
 
 
-def _find_loop_violations(
+def _find_loop_violations[W](
     checker: Checker[W], readings: CheckerState, start: W, loop: tuple[Action, ...]
 ) -> tuple[Finding, ...]:
     model, state, initial_readings = checker.model, start, readings
@@ -78,7 +78,7 @@ def _find_loop_violations(
     )
 
 
-def _is_enabled(model: Model[W], state: W, action: Action) -> bool:
+def _is_enabled[W](model: Model[W], state: W, action: Action) -> bool:
     """Return whether the action is enabled, without passing it to a guard.
 
     A trace file can name members that do not exist.

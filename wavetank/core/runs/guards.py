@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable
-from typing import Any, Generic, TypeAlias
+from typing import Any
 
 from wavetank.model.interface import Action, Model, Row, W
 
-Memo: TypeAlias = dict[Hashable, Any]
+type Memo = dict[Hashable, Any]
 """The results of pure functions of one state, shared by the runs that repeat a prefix."""
 
 
-class GuardCache(Generic[W]):
+class GuardCache[W]:
     """The actions found disabled in the most recent state, by identity.
 
     ``memo_of`` returns a state's memo, or None if no other run is expected to reach it.

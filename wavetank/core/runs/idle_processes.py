@@ -81,7 +81,7 @@ class IdleProcesses:
 
 def _concerned_processes(before: ControlPlane, after: ControlPlane) -> Iterator[ProcessName]:
     """Yield the processes that have changed, or whose informers or watched streams have."""
-    if not all(map(is_, _shared_inputs(before), _shared_inputs(after))):
+    if not all(map(is_, _shared_inputs(before), _shared_inputs(after), strict=False)):
         yield from before.names
         return
     yield from _changed_keys(before.processes, after.processes)

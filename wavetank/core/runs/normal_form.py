@@ -276,7 +276,7 @@ def _reduce_config(
             smaller = attrs.evolve(config, **{name: value})
             if smaller == config or not accepts(smaller):
                 return False
-        except (ValueError, LookupError, InvariantRaised):  # invalid configuration or member
+        except ValueError, LookupError, InvariantRaised:  # invalid configuration or member
             return False
         config = smaller
         return True

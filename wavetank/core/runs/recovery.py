@@ -27,7 +27,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Container, Hashable, Iterable
 from itertools import chain
-from typing import Generic
 
 from attrs import define
 
@@ -52,7 +51,7 @@ from wavetank.model.values import frozen
 
 
 @frozen
-class RecoveryResult(Generic[W]):
+class RecoveryResult[W]:
     """The result of a recovery phase.
 
     - ``verdict``: ``reached``, ``livelock``, ``not_reached``, or ``violated`` if another kind of
@@ -74,7 +73,7 @@ class RecoveryResult(Generic[W]):
     certain: bool = True
 
 
-def run_recovery_phase(
+def run_recovery_phase[W](
     checker: Checker[W],
     readings: CheckerState,
     state: W,
@@ -188,7 +187,7 @@ def run_recovery_phase(
     return RecoveryResult("reached", (), rounds, tuple(actions), state, tuple(round_ends))
 
 
-class _CycleDetector(Generic[W]):
+class _CycleDetector[W]:
     """The latest round that began in each shape. A shape is computed only if it may repeat."""
 
     def __init__(self, shape: Callable[[W], Hashable]) -> None:
@@ -239,7 +238,7 @@ class _StabilityStreak:
     moved: bool = False
 
 
-def _statuses(
+def _statuses[W](
     checker: Checker[W], state: W, readings: CheckerState, names: Container[str]
 ) -> tuple[LivenessStatus, ...]:
     """Evaluate the named invariants. Raises ``InvariantRaised`` if one of them raises."""
@@ -249,7 +248,7 @@ def _statuses(
         raise_invariant_error(error)
 
 
-def _update_streaks(
+def _update_streaks[W](
     checker: Checker[W], state: W, readings: CheckerState, streaks: dict[str, _StabilityStreak]
 ) -> tuple[Finding, ...]:
     """Update the streaks and return findings for the pending invariants that do not hold.

@@ -17,7 +17,7 @@ from contextlib import suppress
 from itertools import islice, product
 from operator import contains
 from random import Random
-from typing import Any, Generic
+from typing import Any
 
 import attrs
 
@@ -49,7 +49,7 @@ MAX_SIMPLER_ACTIONS = 24
 
 
 @frozen
-class ShrinkResult(Generic[W]):
+class ShrinkResult[W]:
     """The shortest ``run`` found, and the number of ``runs`` tried.
 
     ``interrupted`` means that Ctrl-C stopped shrinking early, and ``out_of_time`` that the time
@@ -62,7 +62,7 @@ class ShrinkResult(Generic[W]):
     out_of_time: bool = False
 
 
-def shrink(
+def shrink[W](
     run: Run[W],
     invariant: str | None = None,
     on_progress: Callable[[int], None] = lambda length: None,
@@ -111,7 +111,7 @@ def shrink(
     return ShrinkResult(attempts.best, attempts.count)
 
 
-def _run_passes_to_fixpoint(
+def _run_passes_to_fixpoint[W](
     attempts: ShrinkAttempts[W], *passes: Callable[[ShrinkAttempts[W]], None]
 ) -> None:
     """Apply the passes in turn until they produce nothing new."""
@@ -122,7 +122,7 @@ def _run_passes_to_fixpoint(
             each(attempts)
 
 
-def _minimize_config_safely(attempts: ShrinkAttempts[W]) -> None:
+def _minimize_config_safely[W](attempts: ShrinkAttempts[W]) -> None:
     """Minimize the configuration, rejecting one in which an action becomes unnecessary.
 
     Such a configuration would show a different counterexample.
@@ -137,13 +137,13 @@ def _minimize_config_safely(attempts: ShrinkAttempts[W]) -> None:
         minimize_config(attempts, each_needed=True)
 
 
-def _delete_chunks(attempts: ShrinkAttempts[W]) -> None:
+def _delete_chunks[W](attempts: ShrinkAttempts[W]) -> None:
     sizes = halvings(max(len(attempts.best.actions) // 2, 1))
     for shorter in without_chunks(lambda: attempts.best.actions, sizes):
         attempts.shortens(shorter)
 
 
-def _split_batches(attempts: ShrinkAttempts[W]) -> None:
+def _split_batches[W](attempts: ShrinkAttempts[W]) -> None:
     """Replace each batch of requests with those of its steps that matter."""
     if batches := steps_of_batches(attempts.best):
         actions = enumerate(attempts.best.actions)
@@ -173,7 +173,7 @@ def steps_of_batches(run: Run[Any]) -> dict[int, list[Action]]:
     return found
 
 
-def _remove_action_groups(attempts: ShrinkAttempts[W]) -> None:
+def _remove_action_groups[W](attempts: ShrinkAttempts[W]) -> None:
     """Try removing a whole member, a kind of action or repeated actions, and then other orders."""
     actions = attempts.best.actions
     labels = {
@@ -214,7 +214,7 @@ def _remove_action_groups(attempts: ShrinkAttempts[W]) -> None:
             _delete_chunks(attempts)
 
 
-def _merge_actions(attempts: ShrinkAttempts[W]) -> None:
+def _merge_actions[W](attempts: ShrinkAttempts[W]) -> None:
     """Replace several actions on the last action's actor with one, such as a watch disconnect."""
     model, actions = attempts.model, attempts.best.actions
     actor = attrs.astuple(actions[-1])[:1] if actions else ()  # type: ignore[arg-type]
@@ -241,7 +241,7 @@ def _merge_actions(attempts: ShrinkAttempts[W]) -> None:
                 return
 
 
-def _collapse_into_schedules(attempts: ShrinkAttempts[W]) -> None:
+def _collapse_into_schedules[W](attempts: ShrinkAttempts[W]) -> None:
     """Replace runs of small steps with a schedule that has no fields, such as Raft replication."""
     model = attempts.model
     for rule in model.rules:
@@ -262,7 +262,7 @@ def _collapse_into_schedules(attempts: ShrinkAttempts[W]) -> None:
         _substitute_schedule(attempts, compound)
 
 
-def _substitute_schedule(attempts: ShrinkAttempts[W], compound: Action) -> None:
+def _substitute_schedule[W](attempts: ShrinkAttempts[W], compound: Action) -> None:
     """If the run already uses ``compound``, try it in place of each other kind of action."""
     for kind in dict.fromkeys(map(type, attempts.best.actions)):
         actions = attempts.best.actions
@@ -271,7 +271,7 @@ def _substitute_schedule(attempts: ShrinkAttempts[W], compound: Action) -> None:
             attempts.shortens(substituted, or_equals=True)
 
 
-def _simplify_actions(attempts: ShrinkAttempts[W]) -> None:
+def _simplify_actions[W](attempts: ShrinkAttempts[W]) -> None:
     """Replace actions with earlier ones from their domains if the invariant is still violated."""
     position = 0
     while position < len(actions := attempts.best.actions):
@@ -282,7 +282,7 @@ def _simplify_actions(attempts: ShrinkAttempts[W]) -> None:
         position += 1
 
 
-def _simpler_actions(attempts: ShrinkAttempts[W], position: int) -> list[Action]:
+def _simpler_actions[W](attempts: ShrinkAttempts[W], position: int) -> list[Action]:
     """Return simpler versions of an action: of an earlier kind, or with earlier field values."""
     action = attempts.best.actions[position]
     rule = attempts.model.rule_of(action)
@@ -314,6 +314,6 @@ def _actions_of_earlier_kinds(model: Model[Any], state: Any, action: Action) -> 
         if not names or not all(name in values for name in names):
             continue
         chosen = [values[name] for name in names]
-        if all(map(contains, rule.domains(state), chosen)):
+        if all(map(contains, rule.domains(state), chosen, strict=False)):
             found.append(rule.action(*chosen))
     return found

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from typing import Any, Generic
+from typing import Any
 
 from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker, CheckerState
@@ -15,7 +15,7 @@ class ShrinkTimeout(Exception):
     """Raised when the time limit for shrinking has passed."""
 
 
-def _minimal_checker(run: Run[W], invariant: Invariant) -> Checker[W]:
+def _minimal_checker[W](run: Run[W], invariant: Invariant) -> Checker[W]:
     """Return the smallest checker that reproduces the violation.
 
     It checks only ``invariant``, unless that fails only while recovery waits for the other
@@ -33,7 +33,7 @@ def _minimal_checker(run: Run[W], invariant: Invariant) -> Checker[W]:
     )
 
 
-class ShrinkAttempts(Generic[W]):
+class ShrinkAttempts[W]:
     """Shrinker state: the ``best`` violating run, and the ``count`` of runs tried.
 
     A prefix shared with the best run is not executed again, and neither is a candidate that has

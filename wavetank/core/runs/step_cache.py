@@ -7,15 +7,13 @@ is found in the cache without hashing any state.
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Sequence
-from typing import Any, TypeVar
+from typing import Any
 
 from wavetank.core.runs.enabled_actions import enabled_actions
 from wavetank.core.runs.guards import Memo
 from wavetank.core.runs.run import Run
 from wavetank.core.runs.step_failures import small_steps_checked
 from wavetank.model.interface import Action, Row
-
-T = TypeVar("T")
 
 MAX_CACHE_ENTRIES = 4000
 """Number of entries above which the cache is cleared. Hypothesis mutates only recent cases."""
@@ -37,7 +35,7 @@ class StepCache:
     def __len__(self) -> int:
         return len(self._known)
 
-    def derive(self, run: Run[Any], key: Hashable, make: Callable[[], T]) -> T:
+    def derive[T](self, run: Run[Any], key: Hashable, make: Callable[[], T]) -> T:
         """Return ``make()``, which must follow from the run's state and ``key``.
 
         The same objects are returned each time, so that the steps after them are found again.

@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from functools import lru_cache
-from typing import Any, TypeVar
+from typing import Any
 
 from attrs import astuple, evolve
 
@@ -29,8 +29,6 @@ from wavetank.model.etcd.requests import (
     prefix_range,
 )
 from wavetank.model.etcd.watch_stream import WatchCreate
-
-T = TypeVar("T")
 
 Hide = Callable[[str, str, str], str]
 """Given a text, the field that has it, and the name of its setting or "", returns it hidden."""
@@ -121,7 +119,7 @@ class _BadArgument:
         return part
 
 
-def hide_in_action(action: T, hide: Hide) -> T:
+def hide_in_action[T](action: T, hide: Hide) -> T:
     """Return an action with the keys and values of its request hidden."""
     if isinstance(action, SendOwnRequest | OpenOwnWatch):
         return evolve(action, request=_hide_in_request(action.request, hide))

@@ -162,7 +162,7 @@ class SecretRedactor:
                 redacted = self._redact_embedded_secrets(data)
             else:
                 redacted = self.write(data)
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             return attrs.evolve(call, body=REDACTED)  # invalid JSON, as the body was
         if not is_secret and redacted == data:
             return call

@@ -27,7 +27,7 @@ class SourceTree:
     def __init__(self, source: str) -> None:
         try:
             self.nodes: list[Any] = list(ast.walk(ast.parse(source)))
-        except (SyntaxError, ValueError, RecursionError):
+        except SyntaxError, ValueError, RecursionError:
             self.nodes = []
         self._parents = {e: node for node in self.nodes for e in ast.iter_child_nodes(node)}
         self.statements: dict[int, Any] = {

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 import attrs
 
@@ -17,9 +17,6 @@ from wavetank.invariants.plurals import format_count
 from wavetank.model.cluster.controller_registry import KUBELET_PREFIX, component_name_of
 from wavetank.model.interface import Action
 from wavetank.model.values import frozen
-
-S = TypeVar("S")
-F = TypeVar("F")
 
 MAX_RUNS = 1000
 """Most runs with other targets. A replay that needs more is undecided."""
@@ -31,7 +28,7 @@ _TARGET_FIELDS = frozenset(
 
 
 @frozen(eq=False)
-class Candidate(Generic[S]):
+class Candidate[S]:
     """The ``steps`` of a trace after some ``changes``, each of which is a sentence.
 
     - ``position``: where the last change is. Further ones come later, so no run is repeated.
@@ -54,7 +51,7 @@ class Candidate(Generic[S]):
 
 
 @frozen
-class TargetSearch(Generic[S, F]):
+class TargetSearch[S, F]:
     """The number of ``runs``, and the candidate that was ``found`` to fail, with its failure."""
 
     runs: int
@@ -69,7 +66,7 @@ class TargetSearch(Generic[S, F]):
         return f"also on all other targets, in {runs}" if self.runs else ""
 
 
-def search_targets(
+def search_targets[S, F](
     saved: Iterable[Candidate[S]],
     with_next_change: Callable[[Candidate[S]], Iterable[Candidate[S]]],
     failure_of: Callable[[Candidate[S]], F | None],
@@ -121,7 +118,7 @@ def describe_change(saved: Action, other: Action) -> str:
     return f"{other.sentence()} (instead of {' and '.join(old)})"
 
 
-def with_swapped_target(
+def with_swapped_target[S](
     steps: Iterable[S], saved: Action, other: Action, is_kept: Callable[[Action], bool]
 ) -> Iterator[S]:
     """Yield the steps after a changed disturbance, so that its repair follows it to its target."""

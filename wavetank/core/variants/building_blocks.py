@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any, TypeVar
+from typing import Any
 
 from wavetank.model.api.autoscaling import (
     HorizontalPodAutoscaler,
@@ -27,8 +27,6 @@ from wavetank.model.controllers.autoscaling.metrics import LOAD_ANNOTATION_PREFI
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.semantic_types import Uid
-
-T = TypeVar("T", bound=Any)
 
 DEPLOYMENT_CONTROLLERS = ("deployment-controller", "replicaset-controller", "scheduler")
 """The components needed to run a Deployment."""
@@ -61,23 +59,23 @@ def minimal_config(
     return evolve(base, **said)
 
 
-def with_spec(obj: T, **said: Any) -> T:
+def with_spec[T: Any](obj: T, **said: Any) -> T:
     """Return the object with these spec fields replaced."""
     return evolve(obj, spec=evolve(obj.spec, **said))
 
 
-def with_metadata(obj: T, **said: Any) -> T:
+def with_metadata[T: Any](obj: T, **said: Any) -> T:
     """Return the object with these metadata fields replaced."""
     return evolve(obj, metadata=evolve(obj.metadata, **said))
 
 
-def with_pod_template(owner: T, notes: Mapping[str, str] = FrozenMap(), **said: Any) -> T:
+def with_pod_template[T: Any](owner: T, notes: Mapping[str, str] = FrozenMap(), **said: Any) -> T:
     """Return the workload with these pod annotations (``notes``) and pod spec fields."""
     template = with_metadata(owner.spec.template, annotations=FrozenMap(notes))
     return with_spec(owner, template=with_spec(template, **said))
 
 
-def with_app_name(workload: T, name: str) -> T:
+def with_app_name[T: Any](workload: T, name: str) -> T:
     """Return a ``web`` workload with another name, which is also its ``app`` label and selector."""
     labels = FrozenMap({"app": name})
     template = with_metadata(workload.spec.template, labels=labels)

@@ -128,7 +128,7 @@ def random_config(random: Random) -> EtcdConfig:
     """
     first, second = random.sample([EtcdConfig(), *VARIANTS.values()], 2)
     subjects = tuple(dict.fromkeys((*first.operator.subjects, *second.operator.subjects)))
-    servers = ServerConfig(*map(max, astuple(first.servers), astuple(second.servers)))
+    servers = ServerConfig(*map(max, astuple(first.servers), astuple(second.servers), strict=False))
     if servers.counts_leases:  # no lease expires under CORRUPT
         subjects = tuple(each for each in subjects if each != "corruption")
     group = RECONFIGURED_GROUP if "members" in subjects else random_raft_config(random)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
 from attrs import evolve
 
@@ -59,7 +59,7 @@ class Change(NamedTuple):
     strength: int = 1
 
 
-Candidate: TypeAlias = frozenset[Change]
+type Candidate = frozenset[Change]
 
 
 def in_order(candidate: Candidate) -> list[Change]:

@@ -14,7 +14,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping
 from functools import cache
 from importlib import import_module
-from typing import Any, TypeVar
+from typing import Any
 
 from attrs import frozen
 
@@ -63,7 +63,6 @@ class Replace:
 
 AdapterOutput = Iterable[Mapping[str, Any] | Problem | Replace]
 TranslateFunction = Callable[[Resource, Inputs], AdapterOutput | None]
-F = TypeVar("F", bound=TranslateFunction)
 
 
 @frozen
@@ -81,7 +80,9 @@ class Adapter:
 _adapters: dict[str, Adapter] = {}
 
 
-def adapter(*kinds: str, terms: Mapping[str, str] | None = None) -> Callable[[F], F]:
+def adapter[F: TranslateFunction](
+    *kinds: str, terms: Mapping[str, str] | None = None
+) -> Callable[[F], F]:
     """Register the decorated function as the adapter of kinds such as ``Website.example.com``.
 
     ``terms`` maps phrases in findings about the yielded objects to those of the custom kind, for

@@ -114,7 +114,7 @@ class MergedFixes:
             self._secrets.hidden_lines.update(_lines_at(fix["secret_lines"]))
             found = _read_places({each.file for each in (*self.patch.edits, *new)})
             places = {key: evolve(place, secrets=self._secrets) for key, place in found}
-        except (OSError, UnicodeError, BadInput):
+        except OSError, UnicodeError, BadInput:
             return "its files have changed since it was tried"
         if any(each[:2] not in places for each in (*self.patch.edits, *new)):
             return "its files have changed since it was tried"

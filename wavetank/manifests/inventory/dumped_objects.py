@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Container, Mapping, Sequence
-from typing import Any, TypeAlias
+from typing import Any
 
 from attrs import evolve
 
@@ -18,7 +18,7 @@ from wavetank.model.scheduler.spread import HOSTNAME_LABEL
 
 NOT_READY_TAINT = Taint("node.kubernetes.io/not-ready")
 
-Assume: TypeAlias = Callable[[str, str], None]
+type Assume = Callable[[str, str], None]
 """Records an assumption, given its sentence and the object that it concerns."""
 
 

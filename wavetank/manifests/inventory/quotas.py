@@ -13,7 +13,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from copy import copy
 from itertools import chain
-from typing import Any, Self, TypeAlias
+from typing import Any, Self
 
 from attrs import frozen
 
@@ -32,7 +32,7 @@ from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.grouping import group_by
 
-QuotaUsage: TypeAlias = Mapping[tuple[str, str], int]
+type QuotaUsage = Mapping[tuple[str, str], int]
 """Amounts by quota key and resource name, such as ``("default/team", "limits.cpu")``."""
 
 NO_USAGE: QuotaUsage = FrozenMap()

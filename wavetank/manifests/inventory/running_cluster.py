@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
-from typing import Any, TypeVar
+from typing import Any
 
 from attrs import evolve
 
@@ -55,8 +55,6 @@ from wavetank.model.controllers.new_replica_set import POD_TEMPLATE_HASH_LABEL, 
 from wavetank.model.controllers.persistent_volume import BIND_COMPLETED_ANNOTATION
 from wavetank.model.controllers.revisions import RevisionOwner
 from wavetank.model.semantic_types import Uid
-
-Adopted = TypeVar("Adopted", Pod, ReplicaSet, ControllerRevision)
 
 MAX_NAMED = 3
 """The most objects that a note names."""
@@ -327,7 +325,7 @@ def _without_server_fields(meta: ObjectMeta) -> ObjectMeta:
     return ObjectMeta(meta.name, meta.namespace, labels=meta.labels, annotations=annotations)
 
 
-def owned_by(obj: Adopted, owner: Any) -> Adopted:
+def owned_by[Adopted: (Pod, ReplicaSet, ControllerRevision)](obj: Adopted, owner: Any) -> Adopted:
     """Return the object without what its cluster assigned, and with its owner given by name."""
     meta = _without_server_fields(obj.metadata)
     if owner is not None:

@@ -407,7 +407,7 @@ def _parse_parameters(text: str, name: str, *, may_be_mapping: bool) -> list[Par
 def _matches_directory(path: str, pattern: str) -> bool:
     """Match as Go's ``path.Match``: ``./apps/*`` and ``apps/{a,b}`` are taken literally."""
     names, parts = path.split("/"), pattern.replace("[^", "[!").split("/")
-    return len(names) == len(parts) and all(map(fnmatchcase, names, parts))
+    return len(names) == len(parts) and all(map(fnmatchcase, names, parts, strict=False))
 
 
 def _matches_file(path: str, pattern: str) -> bool:

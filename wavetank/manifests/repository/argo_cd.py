@@ -465,7 +465,7 @@ def _require_loadable(draft: ReleaseDraft, path: str) -> None:
     elif path.endswith(".json"):
         try:
             is_object = isinstance(json.loads(draft.space.text(path)), dict)
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             is_object = False
         if not is_object:
             draft.inputs.append(draft.space.tree.read(path))

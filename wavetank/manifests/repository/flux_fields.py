@@ -9,7 +9,7 @@ import re
 from collections.abc import Iterator, Sequence
 from difflib import get_close_matches
 from functools import cache
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from wavetank.manifests.data_paths import format_path, walk_values
 from wavetank.manifests.documents import Document
@@ -129,8 +129,6 @@ _TYPES: dict[str, type] = {
 }
 """Any other field is a mapping if it has fields of its own, and else a string."""
 
-_Rule = TypeVar("_Rule")
-
 
 class FieldProblem(NamedTuple):
     """What is wrong with the field at ``path``. Unless ``is_certain``, a later Flux may have it."""
@@ -218,7 +216,7 @@ def _expected_instead(document: Document, path: str, value: Any, children: Field
     return description if pattern and not re.fullmatch(pattern, str(value)) else ""
 
 
-def _rule_for(table: dict[str, _Rule], document: Document, path: str) -> _Rule | None:
+def _rule_for[Rule](table: dict[str, Rule], document: Document, path: str) -> Rule | None:
     whole = f".{document.get('kind')}." + re.sub(r"\[\d+]", "[]", path)
     return next((rule for key, rule in table.items() if re.search(rf"\.({key})$", whole)), None)
 

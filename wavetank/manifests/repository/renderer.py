@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, nullcontext
 from functools import cached_property
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from attrs import evolve, field, frozen
 
@@ -60,8 +60,6 @@ _HELM_WITHOUT_SCHEMAS = """#!/bin/sh
 if [ "$1" = template ]; then shift; set -- template --skip-schema-validation "$@"; fi
 exec helm "$@"
 """
-
-T = TypeVar("T")
 
 
 @frozen
@@ -207,7 +205,7 @@ class Renderer:
         self.secrets: set[str] = set()
         self._results: dict[str, Any] = {}
 
-    def once(self, key: Sequence[object], make: Callable[[], T]) -> T:
+    def once[T](self, key: Sequence[object], make: Callable[[], T]) -> T:
         """Return, or raise, what ``make`` did the first time for this key."""
         digest = digest_of(*key)
         if digest not in self._results:

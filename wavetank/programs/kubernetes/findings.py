@@ -210,7 +210,7 @@ class TrialRunner:
         for _ in range(plays):
             try:
                 run = runner.runs(trial)[-1]
-            except (CannotJudge, ValueError):  # or the API server rejects the simpler cluster
+            except CannotJudge, ValueError:  # or the API server rejects the simpler cluster
                 continue
             violated = run.findings[0].invariant.name if run.findings else None
             if violated == wanted.invariant and unlabelled_cause(run) == wanted:

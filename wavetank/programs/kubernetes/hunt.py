@@ -240,7 +240,7 @@ class _RealStrategy(SearchStrategy[Alarm]):
         self._shrunk_to: dict[Cause, Cause] = {}
         self.tally = TrialStats(batch=batch.number)
 
-    def trials(self) -> Generator[Iterable[Violation[Alarm]], None, None]:
+    def trials(self) -> Generator[Iterable[Violation[Alarm]]]:
         for number in self._batch.numbers:
             if self._loop.is_out_of_time:  # a batch may also start after the deadline
                 return

@@ -51,7 +51,7 @@ def _available_versions(installer: str) -> list[str]:
         answer = json.loads(run_program(*command, check=False))
         packages = answer.get(CONDA_PACKAGE) or answer["result"]["pkgs"]  # conda's form, or mamba's
         found = {each["version"] for each in packages}
-    except (ValueError, LookupError, TypeError, AttributeError):
+    except ValueError, LookupError, TypeError, AttributeError:
         found = set()
     numbers = (re.fullmatch(r"1\.(\d+)\.(\d+)", str(each)) for each in found)
     ordered = sorted((int(each[1]), int(each[2])) for each in numbers if each)
@@ -69,7 +69,7 @@ def _installed_release(folder: Path) -> KubernetesRelease | None:
         if not os.path.lexists(folder) or not any(folder.iterdir()):
             return None
         return find_release(folder)
-    except (OSError, BadInput):
+    except OSError, BadInput:
         raise BadInput(
             f"{folder} exists and holds no usable release; {_OTHER_FOLDER_HINT}"
         ) from None

@@ -458,7 +458,7 @@ class OperatorHunt:
 
     # -- What the runs have tested ----------------------------------------------------------------
 
-    def plans(self, seed: int, loop: SearchLoop) -> Generator[PlanWithFaults, None, None]:
+    def plans(self, seed: int, loop: SearchLoop) -> Generator[PlanWithFaults]:
         """Yield the plans that a search runs, in order."""
         try:
             yield from self._order.attempts(seed, lambda: loop.is_out_of_time, self.begin_attempt)

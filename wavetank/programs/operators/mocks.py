@@ -9,14 +9,13 @@ from __future__ import annotations
 import json
 from collections.abc import Callable, Mapping
 from fnmatch import fnmatchcase
-from typing import Any, TypeVar
+from typing import Any
 
 from attrs import field, frozen
 
 from wavetank.model.cluster.cluster import ControlPlane
 
 MockHandler = Callable[[Any, dict[str, Any]], Any]
-M = TypeVar("M", bound=MockHandler)
 
 HTTP, EXEC = "mock_http", "mock_exec"
 
@@ -62,7 +61,7 @@ class MockCommand:
     cluster: ControlPlane = field(repr=False)
 
 
-def mock_http(host: str) -> Callable[[M], M]:
+def mock_http[M: MockHandler](host: str) -> Callable[[M], M]:
     """Answer the operator's HTTP and HTTPS requests to ``host`` or ``host:port``, a glob pattern.
 
     The function gets a :class:`MockRequest` and the run's ``state``, a dict of JSON values. It
@@ -73,7 +72,7 @@ def mock_http(host: str) -> Callable[[M], M]:
     return _mock_decorator(HTTP, host, "api.example.com")
 
 
-def mock_exec(pod: str) -> Callable[[M], M]:
+def mock_exec[M: MockHandler](pod: str) -> Callable[[M], M]:
     """Answer the operator's ``exec`` in pods whose ``name`` or ``namespace/name`` matches a glob.
 
     The function gets a :class:`MockCommand` and the same ``state`` as :func:`mock_http`. It returns
@@ -82,7 +81,7 @@ def mock_exec(pod: str) -> Callable[[M], M]:
     return _mock_decorator(EXEC, pod, "db-*")
 
 
-def _mock_decorator(kind: str, pattern: str, example: str) -> Callable[[M], M]:
+def _mock_decorator[M: MockHandler](kind: str, pattern: str, example: str) -> Callable[[M], M]:
     if not isinstance(pattern, str) or not pattern or ("/" in pattern and kind == HTTP):
         what = "a host name without a scheme or path" if kind == HTTP else "a pod's name"
         raise TypeError(f'{kind} expects {what}, as in @{kind}("{example}")')

@@ -69,7 +69,7 @@ def plan_from_trace(trace: Trace, where: str) -> OperatorPlan:
             tuple(map(_stored_operation, data["errands"])),
             tuple(InjectedFault(**each) for each in data["oddities"]),
         )
-    except (TypeError, KeyError, ValueError):
+    except TypeError, KeyError, ValueError:
         raise BadInput(
             f"{where}: this trace has no operator run; expected a trace from `wavetank hunt "
             "--operator`"

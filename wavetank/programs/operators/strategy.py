@@ -63,7 +63,7 @@ class OperatorStrategy(SearchStrategy[FailedPlan]):
         self.must_shrink = False
         self._last_run: tuple[OperatorPlan, OperatorRun] | None = None
 
-    def trials(self) -> Generator[Iterable[Violation[FailedPlan]], None, None]:
+    def trials(self) -> Generator[Iterable[Violation[FailedPlan]]]:
         """Run and judge the hunt's plans in their order."""
         with closing(self.judged_runs()) as runs:
             for plan, _, outcome in runs:
@@ -71,7 +71,7 @@ class OperatorStrategy(SearchStrategy[FailedPlan]):
                 failures = [FailedPlan(plan, outcome, name) for name in outcome.cluster.broken]
                 yield (Violation(each.causes, each) for each in failures)
 
-    def judged_runs(self) -> Generator[tuple[OperatorPlan, Any, OperatorRun], None, None]:
+    def judged_runs(self) -> Generator[tuple[OperatorPlan, Any, OperatorRun]]:
         """Yield each plan, the faults that it was given (None: random ones), and its run."""
         for plan in self._hunt.screen_samples(self._seed, self._loop):
             yield plan, (), self._hunt.judged(plan, ())

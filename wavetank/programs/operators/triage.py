@@ -38,7 +38,7 @@ class TriageStrategy(SearchStrategy[FailedPlan]):
         self._hunt, self._stages, self._ledger = hunt, stages, ledger
         self._max_findings = max_findings
 
-    def trials(self) -> Generator[Iterable[Violation[FailedPlan]], None, None]:
+    def trials(self) -> Generator[Iterable[Violation[FailedPlan]]]:
         """Run the hunt's plans, and record the findings of each."""
         with closing(self._stages.judged_runs()) as runs:
             for plan, given, outcome in runs:

@@ -98,7 +98,7 @@ def _read_proc_stats(folders: Iterable[str | Path]) -> Iterator[_ProcessTableRow
             finally:
                 os.close(file)
             state, parent, group, _ = tail.split(maxsplit=3)
-        except (OSError, ValueError):  # the process has exited
+        except OSError, ValueError:  # the process has exited
             continue
         yield _ProcessTableRow(
             int(head.partition(b" ")[0]), int(parent), int(group), state.decode()

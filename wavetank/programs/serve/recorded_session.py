@@ -60,7 +60,7 @@ def read_session(path: Path) -> RecordedSession:
     try:
         faults: Any = parse_json(trace.made_by.get("faults", "[]"))
         injected = tuple(InjectedFault(**each) for each in faults)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         raise BadInput(f"{path}: made_by.faults: expected a list of injected faults") from None
     client = trace.made_by.get("fault_client", "")
     return RecordedSession(config, model, injected, client_requests_in(trace.actions), client)

@@ -114,7 +114,7 @@ def _client_tls_context(ca_bundle: str, is_any_date: bool = False) -> ssl.SSLCon
         return context
     try:
         context.load_verify_locations(cadata=b64decode(ca_bundle).decode("ascii", "ignore"))
-    except (ValueError, ssl.SSLError):
+    except ValueError, ssl.SSLError:
         raise WebhookError("unable to load root certificates: caBundle is not PEM") from None
     return context
 

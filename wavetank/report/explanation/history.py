@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
 from itertools import takewhile
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from attrs import astuple, evolve, frozen
 
@@ -16,8 +16,6 @@ from wavetank.model.api.meta import key_of
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.interface import Action, Model, Observation
-
-T = TypeVar("T")
 
 
 class Step(NamedTuple):
@@ -99,7 +97,7 @@ class History:
         """Return this history with the ages of its events counted from the end of a later one."""
         return evolve(self, elapsed=later.elapsed + later.plane.clock - self.plane.clock)
 
-    def observations(self, kind: type[T]) -> Iterator[tuple[int, T]]:
+    def observations[T](self, kind: type[T]) -> Iterator[tuple[int, T]]:
         """Yield the observations of a class, each with the index of its step, the latest first."""
         for index in range(len(self.steps) - 1, -1, -1):
             for seen in reversed(self.steps[index].observed):

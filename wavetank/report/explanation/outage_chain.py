@@ -11,7 +11,7 @@ from bisect import bisect_left
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from itertools import groupby, pairwise
-from typing import Any, TypeAlias
+from typing import Any
 
 from attrs import frozen
 
@@ -81,10 +81,10 @@ _VARYING_KINDS = (ObstacleKind.STALE_CACHE, ObstacleKind.SLOW_DISK)
 _WORDED_BY_CAUSE = (ObstacleKind.OUT_OF_ROTATION, ObstacleKind.WEBHOOK)
 """The cause of these is shorter: one clause for all API servers, or the error without its URL."""
 
-Holdup: TypeAlias = Wait | tuple[Obstacle, ...]
+type Holdup = Wait | tuple[Obstacle, ...]
 """What keeps a claim false in one state. Of several obstacles, none would do so alone."""
 
-Finder: TypeAlias = Callable[[ControlPlane], Holdup | None]
+type Finder = Callable[[ControlPlane], Holdup | None]
 
 
 @frozen

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterator
-from typing import Any, TypeAlias
+from typing import Any
 
 from attrs import evolve
 
@@ -104,7 +104,7 @@ def _explain(
     return evolve(cause, message=message)
 
 
-_Rejecter: TypeAlias = tuple[Any, str, str] | None
+type _Rejecter = tuple[Any, str, str] | None
 """The object and the field that are responsible for a rejection, and the reason to give."""
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from collections.abc import Mapping, Sequence
-from typing import Any, TypeAlias
+from typing import Any
 
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.model.api.kind_names import QueryError
@@ -22,7 +22,7 @@ MAX_TRACKED_SERVICES = 12
 _IN_CLUSTER_PATHS = ("cluster IP", "DNS")
 
 
-Needs: TypeAlias = Mapping[str, Sequence[str]] | None
+type Needs = Mapping[str, Sequence[str]] | None
 
 
 def service_availability(plane: ControlPlane, key: str, needs: Needs = None) -> str:

@@ -130,7 +130,7 @@ def _format_table(
         max(_MIN_COLUMN_WIDTH, max(map(len, column)) + _COLUMN_GAP)
         for column in zip(*lines, strict=True)
     ]
-    return "\n".join("".join(map(str.ljust, line, widths)).rstrip() for line in lines)
+    return "\n".join("".join(map(str.ljust, line, widths, strict=False)).rstrip() for line in lines)
 
 
 def _printable(cell: str) -> str:

@@ -137,7 +137,7 @@ class _Handler(QuietRequestHandler):
             ):
                 raise ValueError
             body = json.loads(self.rfile.read(int(length)))
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             error = f"expected at most {MAX_BODY_BYTES} bytes of application/json at /api/COMMAND"
             self._send_json(HTTPStatus.BAD_REQUEST, {"error": error})
             return

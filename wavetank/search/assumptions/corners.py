@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import compress, product
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from wavetank.core.algorithms.round_robin import interleave
 from wavetank.model.frozen_map import FrozenMap
@@ -28,8 +28,6 @@ from wavetank.search.assumptions.durations import (
     SHUTDOWN,
     STARTUP,
 )
-
-T = TypeVar("T")
 
 MAX_CORNERS = 16
 """Most corners that are all tried. Beyond that, one container at a time differs from the others."""
@@ -148,7 +146,7 @@ def _with_durations(variables: list[_Variable], durations: Sequence[str]) -> fro
     return frozenset(each for each in variables if each.duration in durations)
 
 
-def _subsets(items: list[T]) -> Iterator[list[T]]:
+def _subsets[T](items: list[T]) -> Iterator[list[T]]:
     for is_included in product((False, True), repeat=len(items)):
         yield list(compress(items, is_included))
 

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from attrs import evolve, field, frozen
 
@@ -59,8 +59,6 @@ from wavetank.model.services.load_balancer import (
     has_load_balancer,
     longest_health_check_seconds,
 )
-
-T = TypeVar("T")
 
 STARTUP, SHUTDOWN, RUN, ENDPOINTS = "startup", "shutdown", "run", "endpoints"
 LOAD_BALANCER, CREATION = "load_balancer", "creation"
@@ -184,7 +182,7 @@ class DurationRanges:
         """Return what is declared for a workload, or else for all of them, or else ``default``."""
         return self.accepting.get(key, self.accepting.get(ANY_WORKLOAD, default))
 
-    def values_by_duration(
+    def values_by_duration[T](
         self, value_of: Callable[[str, str, Range], T]
     ) -> dict[str, dict[str, T]]:
         """Return ``value_of(key, name, range)`` by duration, and then by workload.

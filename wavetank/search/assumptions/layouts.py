@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping
-from typing import Any, TypeAlias
+from typing import Any
 
 from attrs import frozen
 
@@ -18,7 +18,7 @@ from wavetank.model.cluster.cluster import ControlPlane
 
 NODE, ZONE, SPOT = "node", "zone", "spot"
 
-Layout: TypeAlias = Mapping[str, Counter[str]]
+type Layout = Mapping[str, Counter[str]]
 """By workload, the number of its pods on each node. Pending pods are on the node ""."""
 
 _INTERMEDIATE_OWNERS = {"ReplicaSet": "Deployment", "Job": "CronJob"}

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from itertools import chain
-from typing import Any, TypeAlias
+from typing import Any
 
 from attrs import evolve
 
@@ -47,7 +47,7 @@ from wavetank.search.assumptions.layouts import (
     pods_by_workload,
 )
 
-Goals: TypeAlias = Mapping[str, tuple[Domain, int]]
+type Goals = Mapping[str, tuple[Domain, int]]
 """By workload, a domain and the least number of its pods there."""
 
 TOTAL_WORK, WORK_PER_QUESTION = 5.0, 0.5

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from typing import Any, TypeAlias
+from typing import Any
 
 from attrs import evolve
 
@@ -30,7 +30,7 @@ from wavetank.search.assumptions.bound_pods import with_bound_pods
 from wavetank.search.assumptions.layouts import NODE, pods_by_workload
 from wavetank.search.assumptions.packing_problem import is_pinned, unbound_group
 
-Places: TypeAlias = Mapping[str, tuple[str, ...]]
+type Places = Mapping[str, tuple[str, ...]]
 """By workload, the node of each of its pods."""
 
 MAX_SPARE_NODES = 3

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from enum import StrEnum
-from typing import TypeAlias
 
 from wavetank.core.runs.fair_schedule import FINAL_TIME_JUMP_SECONDS
 from wavetank.invariants.deadlines.repairs import control_plane_of
@@ -19,13 +18,13 @@ from wavetank.model.apiserver.admission.quota_usage import parse_quota_entries
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.search.timelines.target import TimelineTarget
 
-Score: TypeAlias = tuple[int, int]
+type Score = tuple[int, int]
 """A count and the seconds for which it has held, or minus the time left and the time used.
 
 Greater is nearer.
 """
 
-Scores: TypeAlias = dict[str, Score]
+type Scores = dict[str, Score]
 """The present scores, by a :class:`Measure` or by ``deadline`` and a claim's name."""
 
 NEAR_SHARE = 0.25

@@ -6,7 +6,6 @@ from collections import Counter, defaultdict
 from collections.abc import Callable, Generator, Hashable, Iterator
 from functools import partial
 from itertools import count, takewhile
-from typing import TypeAlias
 
 from wavetank.core.runs.step_cache import StepCache
 from wavetank.core.runs.step_failures import small_steps_checked
@@ -30,7 +29,7 @@ DEADLINE_TURNS = 3
 SIZES = (1, 2, 1, 0, 2, 3)
 """The numbers of disturbances of the timelines that are varied, in turn."""
 
-_Play: TypeAlias = Callable[[TimelineTarget], None]
+type _Play = Callable[[TimelineTarget], None]
 
 
 class ClimbSearch:

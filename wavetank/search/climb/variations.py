@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Container, Iterator, Mapping
 from itertools import starmap
 from random import Random
-from typing import TypeAlias
 
 from attrs import evolve
 
@@ -28,10 +27,10 @@ INNER_POINTS = (0.5, 0.75, 0.25)
 FINE_STEPS = 8
 """A range is wide from this many seconds. A duration inside it moves by this part of it at most."""
 
-Recipe: TypeAlias = tuple[Assumptions, tuple[Move, ...]]
+Recipe = tuple[Assumptions, tuple[Move, ...]]
 """What makes a timeline."""
 
-Change: TypeAlias = tuple[str, Recipe]
+type Change = tuple[str, Recipe]
 """A variation, and the name of what it changes in the assumptions, or "" if nothing."""
 
 

@@ -14,7 +14,7 @@ from enum import Enum, Flag
 from functools import cache
 from hashlib import blake2b
 from types import FunctionType, NoneType
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 import attrs
 
@@ -22,8 +22,6 @@ from wavetank.core.errors import BadInput
 from wavetank.model.frozen_list import FrozenList
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.search.explore.space import ReductionFailed
-
-K = TypeVar("K", bound=Hashable)
 
 FINGERPRINT_MASK = (1 << 64) - 1
 _PRIMITIVE_TYPES = frozenset((int, str, bool, float, bytes, NoneType))
@@ -97,7 +95,7 @@ def _parts_getter(kind: Any) -> Callable[[Any], Any]:
     return lambda value: [getattr(value, name) for name in names]
 
 
-class Interner(Generic[K]):
+class Interner[K: Hashable]:
     """Interning table: assigns each distinct value a consecutive id, from 0 to ``2 ** bits -
     1``.
     """

@@ -239,7 +239,7 @@ class MemoizedSpace(StateSpace):
             is_same = [(a, self.number(successor)) for a, successor in steps] == list(
                 self.steps(place)
             )
-        except (ViolationFound, PlaceholderAccessed):
+        except ViolationFound, PlaceholderAccessed:
             is_same = False
         if not is_same:
             raise ReductionFailed(

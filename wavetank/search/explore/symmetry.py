@@ -83,7 +83,10 @@ class SymmetryPermutations:
         orders = list(product(*(permutations(range(len(group))) for _, group in groups)))
         index_of = {order: number for number, order in enumerate(orders)}
         self.composed = [
-            [index_of[tuple(map(_compose_permutations, one, other))] for other in orders]
+            [
+                index_of[tuple(map(_compose_permutations, one, other, strict=False))]
+                for other in orders
+            ]
             for one in orders
         ]
         ghosts = chain.from_iterable(inv.all_ghosts for inv in question.invariants)

@@ -9,15 +9,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from random import Random
-from typing import Any, Concatenate, ParamSpec, TypeAlias, TypeVar
+from typing import Any, Concatenate
 
-Scalar: TypeAlias = str | int | bool | None
-Recipe: TypeAlias = Mapping[str, Scalar]
-ChoiceSource: TypeAlias = Callable[[str, Sequence[Scalar]], Scalar]
+Scalar = str | int | bool | None
+Recipe = Mapping[str, Scalar]
+type ChoiceSource = Callable[[str, Sequence[Scalar]], Scalar]
 """Returns one of the options of the named choice."""
-
-T = TypeVar("T")
-P = ParamSpec("P")
 
 
 def first_option_source(name: str, options: Sequence[Scalar]) -> Scalar:
@@ -64,7 +61,7 @@ class Choices:
         """Return True with a probability of 1 / ``one_in``."""
         return bool(self.pick(name, *(False,) * (one_in - 1), True))
 
-    def sometimes(
+    def sometimes[**P](
         self,
         name: str,
         one_in: int,
@@ -80,7 +77,7 @@ class Choices:
         """Like :meth:`pick`, for options that join any number of names with ``+``."""
         return [each for each in self.pick(name, *options).split("+") if each]
 
-    def choose(self, name: str, options: Mapping[str, T], first: int = 1) -> T:
+    def choose[T](self, name: str, options: Mapping[str, T], first: int = 1) -> T:
         """Return one of the values, recorded by its key. The first has the weight ``first``."""
         keys = list(options)
         key = self.pick(name, *keys[:1] * first, *keys[1:])

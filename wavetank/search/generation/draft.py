@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from typing import Any, TypeAlias
+from typing import Any
 
 from attrs import asdict, define, field
 
@@ -18,7 +18,7 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.search.generation.choices import Choices
 
-Manifest: TypeAlias = dict[str, Any]
+type Manifest = dict[str, Any]
 
 LABELS = {"app": "web"}
 """The labels of the pods of most generated workloads."""

@@ -7,7 +7,7 @@ the labels, taints and resources of the node traits in ``nodes.py``.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any, TypeAlias
+from typing import Any
 
 from wavetank.model.api.affinity import PREFERRED_TERMS_FIELD, REQUIRED_TERMS_FIELD
 from wavetank.model.api.node import ZONE_LABEL
@@ -16,7 +16,7 @@ from wavetank.search.generation.choices import Choices
 from wavetank.search.generation.draft import ClusterDraft, Manifest, deep_merge_json
 from wavetank.search.generation.nodes import GPU_RESOURCE
 
-PlacementRules: TypeAlias = Mapping[str, Manifest]
+type PlacementRules = Mapping[str, Manifest]
 
 
 def match_expression_selector(key: str, operator: str, *values: str) -> Manifest:

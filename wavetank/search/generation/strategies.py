@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from typing import Any, TypeAlias
+from typing import Any
 
 from hypothesis import assume
 from hypothesis import strategies as st
@@ -33,7 +33,7 @@ from wavetank.search.generation.policies import add_budget, add_quota, add_servi
 from wavetank.search.generation.storage import add_claim, add_storage
 from wavetank.search.generation.subjects import all_subjects
 
-Objects: TypeAlias = Sequence[KubeObject]
+type Objects = Sequence[KubeObject]
 
 
 _WORKLOAD_SUBJECTS = {

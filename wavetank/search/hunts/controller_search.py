@@ -92,7 +92,7 @@ def applicable_start(checker: Checker[Any], whole: Any, small: Any) -> Run[Any]:
     def fails(invariant: Invariant, config: Any) -> bool:
         try:
             return bool(_undisturbed_run(Checker.of(checker.model, [invariant]), config).findings)
-        except (BadInput, InvariantRaised):  # it names a workload that is left out
+        except BadInput, InvariantRaised:  # it names a workload that is left out
             return True
 
     def applies(claim: Invariant) -> bool:

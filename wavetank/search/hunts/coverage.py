@@ -61,7 +61,7 @@ class ScenarioCoverage:
         if other is None:
             return self
         return ScenarioCoverage(
-            tuple(map(add, self.played, other.played)),
+            tuple(map(add, self.played, other.played, strict=False)),
             self.seeds,
             self.skipped + other.skipped,
             self.new + other.new,

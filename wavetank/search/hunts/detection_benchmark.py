@@ -98,7 +98,7 @@ class DetectionCache:
                 data = json.loads(path.read_text(encoding="utf-8"))
                 self.known = {name: DetectionResult(**shot) for name, shot in data["hunts"].items()}
                 stored_digest = data["code"]
-        except (OSError, ValueError, LookupError, TypeError, AttributeError):
+        except OSError, ValueError, LookupError, TypeError, AttributeError:
             raise BadInput(
                 f"--keep {path}: expected a new file, or one that `wavetank bench defects` wrote"
             ) from None

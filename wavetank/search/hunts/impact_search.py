@@ -163,7 +163,7 @@ def _search_for_violation(deviation: Trace) -> DeviationImpact:
 def _count_shared_steps(first: Trace, second: Trace) -> int:
     if first.config != second.config:
         return 0
-    return sum(takewhile(bool, map(eq, first.actions, second.actions)))
+    return sum(takewhile(bool, map(eq, first.actions, second.actions, strict=False)))
 
 
 def _replay_with_guarantees(trace: Trace) -> tuple[Run[Any], StateTransitions]:

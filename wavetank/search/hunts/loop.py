@@ -13,7 +13,7 @@ from collections import Counter
 from collections.abc import Callable, Generator, Iterable, Iterator
 from contextlib import closing
 from math import inf
-from typing import TYPE_CHECKING, Generic, TypeVar
+from typing import TYPE_CHECKING
 
 from attrs import frozen
 
@@ -23,22 +23,20 @@ from wavetank.search.hunts.budget import Budget
 if TYPE_CHECKING:
     from wavetank.search.causes import Cause
 
-Example = TypeVar("Example")
-
 
 @frozen
-class Violation(Generic[Example]):
+class Violation[Example]:
     """A violation of one invariant: its ``causes``, and the ``example`` that shows it."""
 
     causes: frozenset[Cause]
     example: Example
 
 
-class SearchStrategy(ABC, Generic[Example]):
+class SearchStrategy[Example](ABC):
     """The part of a search that depends on what is tested."""
 
     @abstractmethod
-    def trials(self) -> Generator[Iterable[Violation[Example]], None, None]:
+    def trials(self) -> Generator[Iterable[Violation[Example]]]:
         """Run one trial after another, and yield the violations of each."""
 
     def repeat(self, violation: Violation[Example]) -> Violation[Example] | None:
@@ -57,7 +55,7 @@ class SearchStrategy(ABC, Generic[Example]):
         """Return whether to stop after this trial: by default, at the time limit."""
         return loop.is_out_of_time
 
-    def finish(self) -> None:
+    def finish(self) -> None:  # noqa: B027 - most have nothing to do
         """Do what remains after the last trial, unless the search was interrupted."""
 
 
@@ -95,7 +93,7 @@ class SearchLoop:
         """Return whether further violations with this cause are skipped."""
         return self._times_saved[cause] >= self.samples
 
-    def run(
+    def run[Example](
         self, strategy: SearchStrategy[Example], after_trial: Callable[[], None] = lambda: None
     ) -> None:
         """Search. An interrupt ends the search, and what was found until then is saved."""
@@ -118,7 +116,9 @@ class SearchLoop:
     def _is_over(self) -> bool:
         return self.is_interrupted or self._findings >= self.max_findings
 
-    def _investigate(self, strategy: SearchStrategy[Example], seen: Violation[Example]) -> None:
+    def _investigate[Example](
+        self, strategy: SearchStrategy[Example], seen: Violation[Example]
+    ) -> None:
         """Take a violation through the stages that follow its trial."""
         new = frozenset(cause for cause in seen.causes if not self.is_known(cause))
         if not new or (best := strategy.repeat(Violation(new, seen.example))) is None:

@@ -41,7 +41,7 @@ def receive_message(pipe: Any) -> PoolResult | TaskFinding | None:
     """Return a worker's next message, or None if it has died. Re-raises its ``BadInput``."""
     try:
         message: PoolResult | TaskFinding | str = pipe.recv()
-    except (EOFError, OSError):
+    except EOFError, OSError:
         return None
     if isinstance(message, str):
         raise BadInput(message)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
 from wavetank.core.traces.objects_read import (
     FAILED_CALLS,
@@ -43,7 +43,7 @@ class Support(NamedTuple):
     needs: frozenset[Need]
 
 
-PodSource: TypeAlias = Callable[[ControlPlane], Iterable[Any]]
+type PodSource = Callable[[ControlPlane], Iterable[Any]]
 """Returns the objects that a claim reads in a state."""
 
 

@@ -305,7 +305,7 @@ class WatchedState:
         def forward(*args: Any, **options: Any) -> Any:
             try:
                 self._watcher.note_query(name, args, options)
-            except (LookupError, TypeError, ValueError):  # the query reports the wrong argument
+            except LookupError, TypeError, ValueError:  # the query reports the wrong argument
                 self._watcher.note_everything(f"calls state.{name} with unusual arguments")
             return query(*args, **options)
 

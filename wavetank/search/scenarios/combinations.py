@@ -11,7 +11,7 @@ import json
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import combinations
 from random import Random
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.controller_registry import KUBELET_PREFIX
@@ -31,7 +31,7 @@ DETAILED_DISTURBANCE_X_PHASE = "detail of a disturbance x detail of a phase"
 VARIATION_PREFIX = "vary."
 """The prefix of the choices that apply to every subject."""
 
-Combination: TypeAlias = tuple[str, ...]
+Combination = tuple[str, ...]
 """One of the kinds above, a subject, and the parts that the kind names."""
 
 

@@ -7,7 +7,6 @@ played, so a search covers the same timelines whichever process knows which stat
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable
-from typing import TypeAlias
 
 from wavetank.search.timelines.playback import recovery_steps, settle_steps
 from wavetank.search.timelines.state_view import view_of
@@ -16,7 +15,7 @@ from wavetank.search.timelines.target import TimelineTarget
 MAX_EXPLORED_STATES = 4000
 """Most states that one search remembers."""
 
-Progress: TypeAlias = tuple[int, int]
+type Progress = tuple[int, int]
 """A number of small steps, and of actions."""
 
 

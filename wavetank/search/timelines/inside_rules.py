@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Hashable, Iterable
 from enum import IntEnum
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from attrs import define, field, frozen
 
@@ -14,7 +14,7 @@ from wavetank.invariants.plurals import format_count
 from wavetank.model.interface import Action
 from wavetank.search.timelines.timeline import RuleChoice
 
-Event: TypeAlias = Action | Interruption
+type Event = Action | Interruption
 
 _STRIDE = 1_000_003
 """A prime, so that steps of this length visit each event of a place once."""

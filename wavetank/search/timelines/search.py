@@ -202,7 +202,7 @@ class TimelineSearch:
         replayed = self.known.replayed_steps
         try:
             player.play(target)
-        except (Unfinished, KeyboardInterrupt):
+        except Unfinished, KeyboardInterrupt:
             player.result.is_played = False
             self._unfinished[task.stage] += 1
             raise

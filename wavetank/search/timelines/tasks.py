@@ -8,7 +8,7 @@ from enum import IntEnum, auto
 from heapq import heappop, heappush
 from math import inf
 from random import Random
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from attrs import define, field
 
@@ -17,7 +17,7 @@ from wavetank.search.timelines.inside_rules import InjectionGroup
 from wavetank.search.timelines.timeline import Disturbance, RuleChoice, Timeline
 from wavetank.search.timelines.visits import SearchStage, Slot, Visit
 
-Priority: TypeAlias = tuple[float, ...]
+type Priority = tuple[float, ...]
 """The order within a part. The lowest is first."""
 
 

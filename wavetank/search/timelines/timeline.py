@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from typing import Any, TypeAlias
+from typing import Any
 
 from attrs import asdict, evolve, frozen
 
@@ -43,7 +43,7 @@ class HealFaults:
     """The early end of all faults that are in place."""
 
 
-Disturbance: TypeAlias = Action | RuleChoice | HealFaults
+Disturbance = Action | RuleChoice | HealFaults
 
 
 @frozen
@@ -114,7 +114,7 @@ class Timeline:
             opening, disturbances, order, *words = json.loads(text)
             decoded = tuple((SchedulePoint(**point), decode(each)) for point, each in disturbances)
             return cls(tuple(opening), decoded, StepOrder(**order), Assumptions.from_words(words))
-        except (BadInput, ValueError, LookupError, TypeError, AttributeError):
+        except BadInput, ValueError, LookupError, TypeError, AttributeError:
             return None
 
 

@@ -16,7 +16,7 @@ from __future__ import annotations
 from bisect import bisect
 from collections.abc import Callable, Mapping, Sequence
 from itertools import accumulate
-from typing import Any, Generic
+from typing import Any
 
 from wavetank.model.domains import UnboundedDomain
 from wavetank.model.interface import Action, Model, Row, W
@@ -37,7 +37,7 @@ _WEIGHT_SCALE = 1 << 20
 """Fixed-point scale for weights, so that their sums are identical on every machine."""
 
 
-class ActionSampler(Generic[W]):
+class ActionSampler[W]:
     """A sampler of a model's actions, using the rules' weights or ``weights`` (kind -> weight).
 
     An instance belongs to one walk: it caches the enabled actions for further draws in the same
@@ -115,7 +115,7 @@ class ActionSampler(Generic[W]):
         return None, most
 
 
-def _sample_action(
+def _sample_action[W](
     rule: Row[W], domains: Sequence[Sequence[Any]], random: Callable[[], float]
 ) -> Action | None:
     """Return a random action of this kind, enabled or not; None if an open domain is empty."""

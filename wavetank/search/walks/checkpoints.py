@@ -12,7 +12,7 @@ import re
 from collections.abc import Iterable, Iterator
 from functools import lru_cache
 from random import Random
-from typing import Any, Generic
+from typing import Any
 
 import attrs
 
@@ -32,7 +32,7 @@ _NUMBER_PATTERN = re.compile(r"[-\d](?:(?<=\d)|(?=\d))[\w*]*")
 
 
 @frozen
-class Checkpoint(Generic[W]):
+class Checkpoint[W]:
     """A checkpoint: a ``run`` after its ``disturbances``, about to take ``step``.
 
     ``held`` lists the delayed lanes, as in :class:`DelayScheduler`. A lane is a stream of steps
@@ -60,7 +60,7 @@ def disturbance_key(disturbance: Any) -> str:
     return f"{stored_name(type(disturbance))}{attrs.astuple(disturbance, recurse=False)[1:]}"
 
 
-class CheckpointStore(Generic[W]):
+class CheckpointStore[W]:
     """One checkpoint per site, preferring recent ones with few disturbances."""
 
     def __init__(self, random: Random) -> None:

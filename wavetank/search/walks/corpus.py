@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from itertools import chain
 from pathlib import Path
-from typing import Any, TypeAlias
+from typing import Any
 
 from wavetank.core.errors import BadInput
 from wavetank.core.files.format_versions import IMPLICIT_FORMAT_VERSION, check_format_version
@@ -24,10 +24,10 @@ from wavetank.invariants.checker import Checker
 from wavetank.model.digest import digest
 from wavetank.model.interface import Action, Model
 
-EncodedActions: TypeAlias = list[dict[str, Any]]
+EncodedActions = list[dict[str, Any]]
 """A sequence of actions, in the format of a trace file."""
 
-Corpus: TypeAlias = dict[str, dict[str, list[EncodedActions]]]
+Corpus = dict[str, dict[str, list[EncodedActions]]]
 """Action sequences by model and configuration, then by coverage target or violated invariant."""
 
 CORPUS_FORMAT_NAME = "wavetank corpus"
@@ -155,7 +155,7 @@ def _read_corpus_file(path: Path) -> dict[str, list[EncodedActions]]:
             return by_target
     except OSError as error:
         raise BadInput(f"{path}: cannot be read: {error.strerror}") from None
-    except (ValueError, LookupError, TypeError, AttributeError, RecursionError):
+    except ValueError, LookupError, TypeError, AttributeError, RecursionError:
         pass
     raise BadInput(f"{path}: not a file of a corpus; without it a hunt makes a new one")
 

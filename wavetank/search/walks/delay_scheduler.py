@@ -18,7 +18,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from functools import lru_cache
 from random import Random
-from typing import Any, Generic, TypeAlias
+from typing import Any
 
 import attrs
 
@@ -45,10 +45,10 @@ REPAIR_DELAY_PROBABILITY = 0.6
 MAX_CACHED_ROUNDS = 64
 """Number of distinct recovery rounds whose division into work and repairs is cached."""
 
-_WorkItem: TypeAlias = tuple[int, Action, Row[Any] | None, tuple[Any, ...]]
+type _WorkItem = tuple[int, Action, Row[Any] | None, tuple[Any, ...]]
 """A number that equal actions share, the action, its rule and its actor."""
 
-_WorkItems: TypeAlias = list[_WorkItem]
+type _WorkItems = list[_WorkItem]
 
 
 @lru_cache(maxsize=4096)
@@ -71,7 +71,7 @@ def actor_of(action: Any) -> tuple[Any, ...]:
     return attrs.astuple(action, recurse=False)[:1]
 
 
-class ActionClassifier(Generic[W]):
+class ActionClassifier[W]:
     """A classification of the action kinds in the model of ``start``, extended as runs find more.
 
     - ``rare``: kinds with a low weight.
@@ -120,7 +120,7 @@ class ActionClassifier(Generic[W]):
         return entry
 
 
-class DelayScheduler(Generic[W]):
+class DelayScheduler[W]:
     """A scheduler for one ``run`` that resumes from ``moment`` and records coverage in ``pool``.
 
     - ``holds``: the probability that a lane is delayed when it first has a step.

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from itertools import islice
 from random import Random
-from typing import Any, Generic
+from typing import Any
 
 from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
@@ -79,7 +79,7 @@ def strategy_mix_of(model: Model[Any]) -> StrategyMix:
     return next((mix for name, mix in STRATEGY_MIXES.items() if name in names), StrategyMix())
 
 
-def generate_runs(
+def generate_runs[W](
     checker: Checker[W], config: Any, random: Random, pool: RunPool[W], start: Run[W] | None = None
 ) -> Iterator[Run[W]]:
     """Yield plain and paced runs in one configuration forever. They share ``pool``."""
@@ -99,7 +99,7 @@ def generate_runs(
             yield paced_run
 
 
-class MultiConfigWalk(Generic[W]):
+class MultiConfigWalk[W]:
     """An endless iterable of runs: round-robin over ``configs``, plus as many in configurations
     drawn by ``swarm``.
 

@@ -18,7 +18,6 @@ from collections import Counter
 from collections.abc import Iterator
 from itertools import islice
 from random import Random
-from typing import Generic
 
 from wavetank.core.runs.run import Run
 from wavetank.model.interface import Action, Row, W
@@ -85,7 +84,7 @@ SAME_ACTOR_PROBABILITY = 0.5
 """Probability that a fault targets the actor of the last step, if possible."""
 
 
-class PacedWalk(Generic[W]):
+class PacedWalk[W]:
     """An endless iterable of runs from ``start``, each stopped at its end or first finding.
 
     The runs share the coverage targets in ``pool`` with other walks, and get a recovery where it

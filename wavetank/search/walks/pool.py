@@ -12,7 +12,6 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable
 from random import Random
-from typing import Generic
 
 from wavetank.core.runs.run import Run, describe_unknown_value
 from wavetank.invariants.checker import Checker, CheckerState
@@ -32,7 +31,7 @@ A run from the initial state adds 1. Targets with low counts are drawn more ofte
 """
 
 
-class RunPool(Generic[W]):
+class RunPool[W]:
     """A bounded random sample of ``runs`` per coverage target. Rarer targets are drawn more often.
 
     Novelty only breaks ties within a target. Of two sampled runs, the pool prefers the one whose

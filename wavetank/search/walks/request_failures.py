@@ -12,7 +12,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator
 from random import Random
-from typing import Any, Generic
+from typing import Any
 
 import attrs
 
@@ -30,7 +30,7 @@ SETUP_COST_IN_ACTIONS = 4
 """Cost of starting such a run, counted in actions."""
 
 
-class RequestFailureInjector(Generic[W]):
+class RequestFailureInjector[W]:
     """Short runs that replace one step with a fault named in ``faults`` that has the same
     fields.
 

@@ -40,7 +40,7 @@ def read_json_lines(path: Path, a_line: str) -> Iterator[tuple[int, Any]]:
         content = gzip.decompress(data) if data[:2] == b"\x1f\x8b" else data
     except OSError as error:
         raise BadInput(f"{path}: {error.strerror or error}") from None
-    except (EOFError, zlib.error):
+    except EOFError, zlib.error:
         raise BadInput(f"{path}: expected JSON Lines in UTF-8, plain or gzipped") from None
     lines = decode_text(content, str(path)).split("\n")
     if not any(map(str.strip, lines)):

@@ -14,12 +14,12 @@ from collections.abc import Generator, Sequence
 from contextlib import ExitStack
 from math import inf
 from pathlib import Path
-from typing import Any, TypeAlias
+from typing import Any
 
 from wavetank.programs.processes.launcher import Process
 from wavetank.selftest.conformance.kubernetes.record.real_server import SCHEDULER_CONFIG
 
-TimedCoroutine: TypeAlias = Generator[float, None, Any]
+type TimedCoroutine = Generator[float, None, Any]
 
 START_RETRY_SECONDS = 0.5
 """Seconds by which a script's start is postponed while too many others run."""
@@ -30,7 +30,7 @@ def run_timed_coroutines(
     *,
     max_delay: float = inf,
     max_concurrent: float = inf,
-) -> Generator[Any, None, None]:
+) -> Generator[Any]:
     """Run each script from its start time. After each step, yield its recording if it has ended.
 
     Other steps yield None. A script whose turn comes more than ``max_delay`` seconds late ends

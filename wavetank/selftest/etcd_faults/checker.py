@@ -109,7 +109,7 @@ def check_history_file(path: Path) -> LiveResult:
     parse_history(text, str(path))
     try:
         return check_history([json.loads(line) for line in text.splitlines() if line.strip()])
-    except (ValueError, LookupError, TypeError, StopIteration):
+    except ValueError, LookupError, TypeError, StopIteration:
         raise BadInput(
             f"{path}: not a history saved by `wavetank live`; use `wavetank linearizable` for "
             "other formats"

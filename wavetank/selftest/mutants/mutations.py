@@ -148,10 +148,7 @@ def _edits_in_subtree(node: ast.AST, source: SourceText) -> Iterator[_TextEdit]:
 
 
 def _is_exempt_from_mutation(node: ast.AST) -> bool:
-    """Return whether a node only produces user-facing text or only serves the type checker.
-
-    Before Python 3.12, positions inside f-strings are also wrong.
-    """
+    """Return whether a node only produces user-facing text or only serves the type checker."""
     if isinstance(node, ast.If) and isinstance(node.test, ast.Name):
         return node.test.id == "TYPE_CHECKING"
     if isinstance(node, ast.FunctionDef):

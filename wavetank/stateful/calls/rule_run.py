@@ -15,7 +15,7 @@ from functools import partial
 from inspect import unwrap
 from math import ceil
 from types import FrameType
-from typing import TYPE_CHECKING, Any, NamedTuple, NoReturn, TypeVar
+from typing import TYPE_CHECKING, Any, NamedTuple, NoReturn
 
 from attrs import evolve
 
@@ -68,7 +68,6 @@ from wavetank.stateful.user_code.user_source import place_of
 if TYPE_CHECKING:
     from wavetank.stateful.execution.execution import Execution
 
-T = TypeVar("T")
 
 CALLS_USERS_FUNCTIONS = True
 """Gives a rule that an installed package defines the simulated clock."""
@@ -117,7 +116,7 @@ class RuleRun:
         self.file: str = self._code.co_filename if self._code else ""
         self._options = options
         self._running = execution.running
-        self.began = execution.time.clock
+        self.began: int = execution.time.clock
         self._first_step = len(execution.run.actions)
         self.call: PresentCall | None = None
         self._calls_by_name: Counter[str] = Counter()
@@ -125,21 +124,21 @@ class RuleRun:
         self.stopper = Stopper()
         self._unshown_contents: list[tuple[CallRecord, str]] = []
         self._foreign_clocks = ForeignClockGuard(execution.time, self.stop)
-        self.log = RuleLog()
-        self.injector = Injector(execution, self, options, plan)
+        self.log: RuleLog = RuleLog()
+        self.injector: Injector = Injector(execution, self, options, plan)
         self._errors = RuleErrors(execution, rule, self.log)
         self.process: ProcedureProcess | None = None
         self.halting = Halting(self._halt_if_killed)
 
     # The rule.
 
-    def run(self, function: Callable[..., T], arguments: dict[str, Any]) -> T | None:
+    def run[T](self, function: Callable[..., T], arguments: dict[str, Any]) -> T | None:
         """Call the rule's function, and again after a kill."""
         __tracebackhide__ = True
         with ending_on_interrupt():
             return self._run(function, arguments)
 
-    def _run(self, function: Callable[..., T], arguments: dict[str, Any]) -> T | None:
+    def _run[T](self, function: Callable[..., T], arguments: dict[str, Any]) -> T | None:
         __tracebackhide__ = True
         execution = self._execution
         self.injector.begin_listing()
@@ -182,7 +181,7 @@ class RuleRun:
         )
         note_gap(self._execution.gaps, f"procedure {self.name}", "" if has_acted else gap)
 
-    def _run_to_end(self, function: Callable[..., T], arguments: dict[str, Any]) -> T | None:
+    def _run_to_end[T](self, function: Callable[..., T], arguments: dict[str, Any]) -> T | None:
         __tracebackhide__ = True
         unchanged = arguments
         if self.injector.plans_kill:  # a Bundle's values outlive the process, as attributes do
@@ -212,7 +211,7 @@ class RuleRun:
                 f"({unwind.retried_line}); write `except Exception:`",
             )
 
-    def _call_function(self, function: Callable[..., T], arguments: dict[str, Any]) -> T | None:
+    def _call_function[T](self, function: Callable[..., T], arguments: dict[str, Any]) -> T | None:
         __tracebackhide__ = True
         self.stopper.begin(sys._getframe())
         try:
@@ -396,7 +395,7 @@ class RuleRun:
         finally:
             self.call = call
 
-    def read_in_client(self, read: Callable[[], T], caller: FrameType) -> T:
+    def read_in_client[T](self, read: Callable[[], T], caller: FrameType) -> T:
         """Read the state as a call of the running client, at which nothing can be injected."""
         __tracebackhide__ = True
         self._continue_unwinding(caller)
@@ -575,7 +574,7 @@ class RuleRun:
         if self._options.is_procedure and len(self._execution.run.actions) > self.call.steps:
             self.injector.visit(self.call.place(When.AFTER))
 
-    def noted(self, result: T) -> T:
+    def noted[T](self, result: T) -> T:
         """Return the result of the present call, and remember it if it is a failure."""
         assert self.call is not None
         record = self.call.record

@@ -100,7 +100,8 @@ def _enclosing_class_body(frame: FrameType) -> dict[str, Any] | None:
     """Return the namespace of the class whose body is running, even if it has called a helper."""
     while frame.f_code.co_flags & CO_OPTIMIZED and frame.f_back is not None:
         frame = frame.f_back
-    return frame.f_locals if "__qualname__" in frame.f_locals else None
+    variables = frame.f_locals
+    return variables if isinstance(variables, dict) and "__qualname__" in variables else None
 
 
 def describe_unchecked_claim() -> str:

@@ -66,7 +66,9 @@ class CodeInputs:
         """Return whether anything has had another value at any call so far."""
         if not self._has_changed:
             now = self._read()
-            is_same = len(now) == len(self._contents) and all(map(is_, now, self._contents))
+            is_same = len(now) == len(self._contents) and all(
+                map(is_, now, self._contents, strict=False)
+            )
             self._has_changed = not is_same
         return self._has_changed
 

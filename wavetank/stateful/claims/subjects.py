@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator, Sequence
 from fnmatch import fnmatchcase
-from typing import Any, TypeVar
+from typing import Any
 
 from attrs import field, frozen
 from hypothesis.errors import InvalidDefinition
@@ -25,8 +25,6 @@ from wavetank.model.semantic_types import ObjectKey
 from wavetank.model.services.gateway import route_service_ports
 from wavetank.model.services.ingress import ingress_routes
 
-F = TypeVar("F", bound=Callable[..., Any])
-
 MAX_NAMED_SUBJECTS = 20
 """Most names in one line of a summary, unless that is verbose."""
 
@@ -36,7 +34,9 @@ ChangedSubjects = Callable[[ControlPlane], Collection[ObjectKey] | None]
 """Is given a run's states in order. Returns the subjects to evaluate in each, or None for all."""
 
 
-def for_each(kind: str, pattern: str = "*", *, exclude: Sequence[str] = ()) -> Callable[[F], F]:
+def for_each[F: Callable[..., Any]](
+    kind: str, pattern: str = "*", *, exclude: Sequence[str] = ()
+) -> Callable[[F], F]:
     """Check a machine's ``@invariant`` for each object of a kind, and list all for which it fails::
 
         @invariant()
@@ -112,7 +112,7 @@ class Subjects:
         if not isinstance(pattern, str):
             raise InvalidDefinition(f'expected a pattern, such as "shop/*", found {pattern!r:.60}')
 
-    def declare(self, method: F) -> F:
+    def declare[F: Callable[..., Any]](self, method: F) -> F:
         """Make these the subjects of an invariant's method, which takes the key of one."""
         setattr(method, _SUBJECTS_ATTRIBUTE, self)
         if (declared := getattr(method, "hypothesis_stateful_invariant", None)) is not None:

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable
 from copy import copy
 from math import inf
 from pathlib import Path
-from typing import Any, Literal, TypedDict, TypeVar, Unpack
+from typing import Any, Literal, TypedDict, Unpack
 
 from attrs import frozen
 
@@ -75,8 +75,6 @@ from wavetank.stateful.runtime.rule_calls import ClientCall, named_by, rule_call
 from wavetank.stateful.runtime.seconds import is_duration
 from wavetank.stateful.user_code.call_sites import method_of
 from wavetank.stateful.user_code.user_source import users_frame
-
-R = TypeVar("R")
 
 MAX_ELECTION_SECONDS = 60
 """The time in which members without a fault elect a leader. It usually takes one or two."""
@@ -320,7 +318,7 @@ class EtcdClient:
     def _deadline(self) -> float:
         return self._execution.time.after(self._timeout)
 
-    def _send(self, method: str, request: OwnRequest, expected: type[R]) -> R | EtcdError:
+    def _send[R](self, method: str, request: OwnRequest, expected: type[R]) -> R | EtcdError:
         _check_request(method, request)
         execution = self._execution
         if execution.checks.is_checking:  # its steps would disturb the schedule that it interrupts

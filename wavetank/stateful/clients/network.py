@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from contextlib import nullcontext
 from math import inf
-from typing import TYPE_CHECKING, Any, Generic, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from attrs import frozen
 
@@ -30,7 +30,6 @@ if TYPE_CHECKING:
     from wavetank.stateful.calls.concurrency.client_log import Absence
     from wavetank.stateful.execution.execution import Execution
 
-T = TypeVar("T")
 
 SLOW_FAILURE_SECONDS = 34
 """The time after which kube-apiserver gives up a write (``requestTimeoutUpperBound`` in
@@ -44,7 +43,7 @@ the dialer in ``client-go/transport/cache.go``).
 
 
 @frozen
-class Request(Generic[T]):
+class Request[T]:
     """A request, and the ways in which it can time out.
 
     - ``send``: performs it, and returns the reply. A false reply is never lost.
@@ -77,7 +76,7 @@ class Request(Generic[T]):
         return sorted({min(each, self.timeout) for each in self.failures}) or [self.timeout]
 
 
-def exchange(execution: Execution[Any], request: Request[T]) -> T:
+def exchange[T](execution: Execution[Any], request: Request[T]) -> T:
     """Send the request of a rule's present call, and return what the caller gets."""
     __tracebackhide__ = True
     rule_run = execution.rule_run
@@ -117,7 +116,7 @@ def exchange(execution: Execution[Any], request: Request[T]) -> T:
     return reply
 
 
-def time_out(
+def time_out[T](
     execution: Execution[Any], request: Request[T], seconds: float, reply: T | None = None
 ) -> T:
     """Let the present call fail after that many seconds. Other clients go on meanwhile.
@@ -133,7 +132,9 @@ def time_out(
     return execution.rule_run.noted(request.timed_out(reply, seconds))
 
 
-def _lose_request(execution: Execution[Any], request: Request[T], seconds: float, late: int) -> T:
+def _lose_request[T](
+    execution: Execution[Any], request: Request[T], seconds: float, late: int
+) -> T:
     """Let the present call time out without an effect. A write may be that many seconds late."""
     __tracebackhide__ = True
     assert execution.rule_run is not None

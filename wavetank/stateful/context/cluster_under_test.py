@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any, TypeVar
+from typing import Any
 
 from attrs import evolve
 
@@ -19,8 +19,6 @@ from wavetank.stateful.options.machine_setup import MachineSetup
 from wavetank.stateful.options.other_configs import for_own_clients
 from wavetank.stateful.options.setup import start_run
 from wavetank.stateful.uses import Use, Uses
-
-T = TypeVar("T")
 
 
 class ClusterUnderTest:
@@ -73,7 +71,7 @@ class ClusterUnderTest:
         self.allow(self.uses.allowed | self.uses.seen)
         return True
 
-    def call_widening(self, work: Callable[[], T]) -> T:
+    def call_widening[T](self, work: Callable[[], T]) -> T:
         """Call ``work``, and again if it was refused something that a wider set-up has."""
         while True:
             try:

@@ -7,7 +7,7 @@ from contextlib import AbstractContextManager, contextmanager
 from contextvars import ContextVar
 from copy import copy
 from functools import partial
-from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from hypothesis import Phase, core, settings
 
@@ -46,9 +46,6 @@ from wavetank.stateful.uses import Uses
 if TYPE_CHECKING:
     from wavetank.stateful.base import MachineClass, ModelMachine
 
-
-P = ParamSpec("P")
-T = TypeVar("T")
 
 _UNDER_CONDITIONS: ContextVar[MachineClass | None] = ContextVar("under_conditions", default=None)
 
@@ -99,14 +96,14 @@ class MachineTest:
         self.refusals: list[NotSimulated] = []
         self._phase_states: dict[object, Any] = {}
 
-    def state_of(self, make: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> T:
+    def state_of[**P, T](self, make: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> T:
         """Return what a phase keeps for this test: the result of its first call of ``make``."""
         if make not in self._phase_states:
             self._phase_states[make] = make(*args, **kwargs)
         state: T = self._phase_states[make]
         return state
 
-    def run_phase(
+    def run_phase[**P, T](
         self, wanted: settings, phase: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs
     ) -> T:
         """Call a phase as if in a test case: with the injected bug, ``note`` and ``assume``."""

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TypeVar
 
 from wavetank.core.traces.replay import ReplayResult
 from wavetank.core.traces.trace import Trace
@@ -15,10 +14,8 @@ from wavetank.stateful.context.machine_test import MachineTest
 from wavetank.stateful.traces.machine_replay import replay_on_machine
 from wavetank.stateful.uses import NO_USE, Use
 
-T = TypeVar("T")
 
-
-def replay_widening(
+def replay_widening[T](
     test: MachineTest, saved: Assumptions, replay: Callable[[], T], fails: Callable[[T], bool]
 ) -> T:
     """Replay a run under its ``saved`` assumptions, and again whenever it has had a new use.

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from contextlib import AbstractContextManager, suppress
 from contextvars import ContextVar
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from hypothesis.errors import UnsatisfiedAssumption
 
@@ -34,7 +34,6 @@ if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine
     from wavetank.stateful.execution.shared_steps import SharedSteps
 
-M = TypeVar("M", bound="ModelMachine[Any]")
 
 SCRIPT_BEING_REPLAYED: ContextVar[MachineScript | None] = ContextVar("replayed", default=None)
 """The script for which a machine is being constructed, or None if Hypothesis will drive it."""
@@ -51,12 +50,12 @@ def require_initialized(machine: ModelMachine[Any]) -> None:
         raise BadInput(f"{type(machine).__name__}: __init__ must call super().__init__()")
 
 
-def new_replay_machine(machine: M, script: MachineScript) -> M:
+def new_replay_machine[M: "ModelMachine[Any]"](machine: M, script: MachineScript) -> M:
     """Return a new instance that Hypothesis does not drive, at the start of a script."""
     return new_machine_from(machine._wavetank_factory, script)
 
 
-def new_machine_from(factory: Callable[[], M], script: MachineScript) -> M:
+def new_machine_from[M: "ModelMachine[Any]"](factory: Callable[[], M], script: MachineScript) -> M:
     """Like :func:`new_replay_machine`, from a class or another function that makes instances."""
     reset_hypothesis_targets()
     with script_replay_context(script):
@@ -66,7 +65,7 @@ def new_machine_from(factory: Callable[[], M], script: MachineScript) -> M:
     return machine
 
 
-def new_machine_of_class(
+def new_machine_of_class[M: "ModelMachine[Any]"](
     machine: type[M], start: Any = None, options: MachineOptions | None = None
 ) -> M:
     """Return an instance of a class that Hypothesis does not drive, with an empty script.
@@ -80,7 +79,9 @@ def new_machine_of_class(
     return instance
 
 
-def new_template_machine(machine: type[M], options: MachineOptions | None = None) -> M:
+def new_template_machine[M: "ModelMachine[Any]"](
+    machine: type[M], options: MachineOptions | None = None
+) -> M:
     """Return an instance that takes no step, from which others are made. It is cleaned up."""
     template = new_machine_of_class(machine, options=options)
     template._wavetank.clean_up()
@@ -102,7 +103,7 @@ def rerun_script(
         session.attach(instance)
     try:
         return run_script_on_new_machine(instance, script, plays_out=plays_out)[0]
-    except (InvalidScript, OutsideSlice):
+    except InvalidScript, OutsideSlice:
         return None
     finally:
         reset_hypothesis_targets()

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterator
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from wavetank.core.runs.fair_schedule import MIN_SECONDS, FairSchedule
 from wavetank.core.runs.run import Run
@@ -16,7 +16,6 @@ from wavetank.model.interface import Action
 if TYPE_CHECKING:
     from wavetank.stateful.options.machine_setup import MachineSetup
 
-T = TypeVar("T")
 
 SETTLE_SECONDS = 60
 """The time for which effects play out, unless a node is lost and its pods must be evicted."""
@@ -46,6 +45,6 @@ class UncachedStepRunner(StepCache):
         """Take the recovery phase as one turn."""
         raise NotImplementedError
 
-    def derive(self, run: Run[Any], key: Hashable, make: Callable[[], T]) -> T:
+    def derive[T](self, run: Run[Any], key: Hashable, make: Callable[[], T]) -> T:
         """Return ``make()``."""
         return make()

@@ -58,5 +58,5 @@ def find_address(address: Any, listed: Collection[str]) -> str | None:
 def _resolve(name: str) -> tuple[str, ...]:
     try:
         return tuple(str(each[4][0]) for each in socket.getaddrinfo(name, None))
-    except (OSError, UnicodeError):
+    except OSError, UnicodeError:
         return ()

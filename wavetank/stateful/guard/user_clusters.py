@@ -48,7 +48,7 @@ def _parse(content: bytes) -> list[ClusterEntry]:
         # kubectl reads JSON that is indented with tabs, which YAML forbids.
         document, *_ = yaml.safe_load_all(content.replace(b"\t", b" "))
         entries = list(document["clusters"])
-    except (yaml.YAMLError, LookupError, TypeError, ValueError, RecursionError):
+    except yaml.YAMLError, LookupError, TypeError, ValueError, RecursionError:
         return []
     clusters = []
     for entry in entries:

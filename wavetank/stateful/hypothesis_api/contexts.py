@@ -6,7 +6,7 @@ from collections.abc import Callable
 from concurrent.futures import Future
 from contextlib import AbstractContextManager, nullcontext
 from inspect import getclosurevars, isfunction
-from typing import Any, TypeVar
+from typing import Any
 
 from hypothesis import HealthCheck, Phase, control, given, settings
 from hypothesis import strategies as st
@@ -20,12 +20,10 @@ from wavetank.stateful.hypothesis_api.overhead import (
     without_statistics,
 )
 
-T = TypeVar("T")
-
 DrawFunction = Callable[[st.SearchStrategy[Any]], Any]
 
 
-def run_in_hypothesis_test(work: Callable[[], T], wanted: settings | None = None) -> T:
+def run_in_hypothesis_test[T](work: Callable[[], T], wanted: settings | None = None) -> T:
     """Call ``work`` inside a Hypothesis test, where rules may use ``note`` and ``assume``.
 
     ``wanted`` are the settings that ``work`` sees as the current ones.

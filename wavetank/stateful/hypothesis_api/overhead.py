@@ -13,7 +13,7 @@ from contextlib import AbstractContextManager, contextmanager, nullcontext
 from functools import lru_cache
 from random import Random
 from time import perf_counter
-from typing import Any, TypeVar
+from typing import Any
 
 from hypothesis.control import current_build_context, currently_in_test_context
 
@@ -29,10 +29,8 @@ _ASSERTION_FORMATTERS = ("_saferepr", "_call_reprcompare")
 _LARGE_FRAME_SLOTS = 70_000
 """A frame of a little over 512 KiB gets a chunk of 1 MiB, and leaves the rest to its callees."""
 
-T = TypeVar("T")
 
-
-def call_in_large_stack_chunk(function: Callable[[], T]) -> T:
+def call_in_large_stack_chunk[T](function: Callable[[], T]) -> T:
     """Call a function with room for all its frames in one chunk of CPython's frame stack.
 
     A chunk has 16 KiB, and is unmapped when its first frame returns. A hot loop at the end of one

@@ -93,7 +93,7 @@ def simplest_record(
             return [find(records, ask, settings=_find_settings(attempts), random=Random(0))]
         except InvalidArgument:
             raise
-        except (HypothesisException, KeyboardInterrupt):
+        except HypothesisException, KeyboardInterrupt:
             return []
         finally:
             questions.put(None)

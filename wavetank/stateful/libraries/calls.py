@@ -6,7 +6,7 @@ import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from math import inf
-from typing import Any, Generic, NoReturn, TypeVar
+from typing import Any, NoReturn
 
 from wavetank.core.traces.places import QUICK_FAILURE_SECONDS
 from wavetank.stateful.calls.call_records import CallRecord
@@ -18,13 +18,11 @@ from wavetank.stateful.runtime.callers import NotSimulated
 from wavetank.stateful.user_code.call_sites import CallName
 from wavetank.stateful.user_code.statements import expects_refusal
 
-T = TypeVar("T")
-
 BROKEN_CONNECTION = "the connection breaks"
 GIVEN_UP = "the client gives up"
 
 
-class Outcome(Generic[T]):
+class Outcome[T]:
     """What a request leads to, and the ``text`` of that in a report. It is false if it has failed.
 
     Without a ``response``, the connection breaks.
@@ -60,7 +58,7 @@ class Calls:
             record.note_contents(contents)
             yield record
 
-    def request(
+    def request[T](
         self,
         name: str,
         target: str,
@@ -98,7 +96,7 @@ class Calls:
             self.execution.time.note_request()
             return exchange(self.execution, request)
 
-    def deliver(self, name: str, target: str, take: Callable[[], Outcome[T]]) -> Outcome[T]:
+    def deliver[T](self, name: str, target: str, take: Callable[[], Outcome[T]]) -> Outcome[T]:
         """Make the call in which a watch gets its news. That waits while its client is cut off."""
         __tracebackhide__ = True
         with self._making(name, target, target):

@@ -10,7 +10,7 @@ import json
 import re
 from base64 import b64decode, b64encode
 from collections.abc import Mapping
-from typing import Any, TypeAlias, TypeVar
+from typing import Any
 
 from attrs import fields
 
@@ -33,9 +33,7 @@ from wavetank.model.etcd.requests import (
 )
 from wavetank.model.etcd.watch_stream import WatchCreate, WatchedEvent
 
-T = TypeVar("T")
-
-Message: TypeAlias = dict[str, Any]
+type Message = dict[str, Any]
 
 _JSON_NAMES = {
     "id": "ID",
@@ -102,7 +100,7 @@ def field_of(message: object, name: str) -> Any:
     return message.get(name, message.get(camel_case))
 
 
-def decode_request(kind: type[T], message: object) -> T:
+def decode_request[T](kind: type[T], message: object) -> T:
     """Return the request of this class. Like etcd, ignore unknown fields."""
     try:
         request: T = _decode(kind, message, MAX_NESTING)

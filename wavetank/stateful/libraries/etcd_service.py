@@ -5,7 +5,7 @@ from __future__ import annotations
 from base64 import b64encode
 from collections.abc import Callable, Iterator, Mapping
 from functools import partial
-from typing import Any, NamedTuple, NoReturn, TypeAlias
+from typing import Any, NamedTuple, NoReturn
 
 from attrs import astuple, evolve
 
@@ -59,7 +59,7 @@ class Status(NamedTuple):
     message: str
 
 
-Answer: TypeAlias = Outcome[Message | Status]
+type Answer = Outcome[Message | Status]
 
 TIMED_OUT = Status("UNAVAILABLE", "etcdserver: request timed out")
 

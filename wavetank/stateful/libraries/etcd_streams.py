@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import partial
 from itertools import groupby
 from math import inf
-from typing import NamedTuple, Protocol, TypeAlias
+from typing import NamedTuple, Protocol
 
 from attrs import evolve
 
@@ -38,7 +38,7 @@ from wavetank.stateful.libraries.etcd_service import (
     status_of,
 )
 
-_Responses: TypeAlias = Outcome[list[WatchResponse] | Status]
+type _Responses = Outcome[list[WatchResponse] | Status]
 
 
 class Stream(Protocol):

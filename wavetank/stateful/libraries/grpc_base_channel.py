@@ -7,13 +7,13 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable
 from functools import partialmethod
 from math import inf
-from typing import Any, TypeAlias
+from typing import Any
 
 import grpc
 
 from wavetank.stateful.libraries.grpc_calls import ClientEnd, Limits, Method
 
-Options: TypeAlias = Iterable[tuple[str | bytes, object]]
+type Options = Iterable[tuple[str | bytes, object]]
 
 DEFAULT_MAX_RECEIVE_BYTES = 4 * 1024 * 1024
 """``GRPC_DEFAULT_MAX_RECV_MESSAGE_LENGTH``. By default, a channel sends messages of any size."""

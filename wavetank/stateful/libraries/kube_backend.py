@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Any, TypeVar
+from typing import Any
 
 from wavetank.core.runs.run import why_not_enabled
 from wavetank.invariants.deadlines.repairs import control_plane_of
@@ -16,8 +16,6 @@ from wavetank.model.cluster.servers import etcd_catch_up_actions
 from wavetank.model.interface import Action, Observation
 from wavetank.stateful.clients.network import SLOW_FAILURE_SECONDS
 from wavetank.stateful.execution.execution import Execution
-
-T = TypeVar("T")
 
 TIMED_OUT = FAULT_RESPONSES["lost"]
 
@@ -43,7 +41,7 @@ class RunBackend:
         """Return the CRDs."""
         return self.plane.objects(CustomResourceDefinition.kind)
 
-    def act(self, action: Action, kind: type[T]) -> T | None:
+    def act[T](self, action: Action, kind: type[T]) -> T | None:
         """Take an action, and return its observation of this class."""
         __tracebackhide__ = True
         self._execution.advance(action, as_is=True)
@@ -135,5 +133,5 @@ class _PendingRequest:
         return None
 
 
-def _first(observed: Iterable[Observation], kind: type[T]) -> T | None:
+def _first[T](observed: Iterable[Observation], kind: type[T]) -> T | None:
     return next((each for each in observed if isinstance(each, kind)), None)

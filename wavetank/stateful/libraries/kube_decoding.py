@@ -11,11 +11,11 @@ import sys
 from collections.abc import Callable, Hashable
 from functools import partial
 from operator import call
-from typing import Any, TypeAlias
+from typing import Any
 
 from wavetank.stateful.calls.concurrency.runtime import Runtime
 
-Setter: TypeAlias = Callable[[Any, Any], None]
+type Setter = Callable[[Any, Any], None]
 
 CALLS_USERS_FUNCTIONS = True
 """Gives the clients' decoders the simulated clock."""

@@ -6,7 +6,7 @@ import re
 from collections import Counter
 from functools import partial
 from math import inf
-from typing import Any, TypeAlias
+from typing import Any
 
 from wavetank.http_api.handler import (
     UNSUPPORTED_SUBRESOURCES,
@@ -40,7 +40,7 @@ from wavetank.stateful.libraries.kube_watches import DroppedEvents, ServedWatch
 from wavetank.stateful.pass_warnings import note_gap
 from wavetank.stateful.uses import Use
 
-Answer: TypeAlias = Outcome[ServerResponse | WatchStream]
+type Answer = Outcome[ServerResponse | WatchStream]
 
 _INVALID_REQUEST_CODES = (400, 415, 422)
 """These say that a request is wrong at any moment."""

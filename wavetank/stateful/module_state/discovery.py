@@ -25,7 +25,7 @@ from types import (
     MethodWrapperType,
     ModuleType,
 )
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 from weakref import WeakValueDictionary
 
 from wavetank.stateful.module_state.holders import (
@@ -115,7 +115,7 @@ class Variable(NamedTuple):
         return f"{self.owner}.{self.name}"
 
 
-Found: TypeAlias = dict[Holder, Variable]
+type Found = dict[Holder, Variable]
 
 
 def holder_of(kind: type[Holder], target: object) -> Holder:

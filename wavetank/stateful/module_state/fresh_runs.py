@@ -7,7 +7,7 @@ import sys
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager
 from types import ModuleType
-from typing import Any, TypeAlias
+from typing import Any
 
 from wavetank.core.interception.thread_state import real_thread_id
 from wavetank.stateful.module_state.holders import changed_items
@@ -21,7 +21,7 @@ from wavetank.stateful.module_state.savepoints import (
 )
 from wavetank.stateful.user_code.call_sites import is_users_file
 
-Variables: TypeAlias = dict[int, dict[Any, Any]]
+type Variables = dict[int, dict[Any, Any]]
 """The variables of some modules and of the environment, by the identity of each."""
 
 

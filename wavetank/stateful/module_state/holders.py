@@ -9,11 +9,11 @@ from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from operator import is_
 from types import FunctionType, GetSetDescriptorType, MemberDescriptorType, ModuleType
-from typing import Any, ClassVar, TypeAlias
+from typing import Any, ClassVar
 
 from wavetank.stateful.module_state.bodies import swap_bodies
 
-Contents: TypeAlias = dict[Any, Any] | tuple[Any, ...]
+type Contents = dict[Any, Any] | tuple[Any, ...]
 
 ABSENT = object()
 """The value of a key that some contents lack."""
@@ -85,9 +85,11 @@ class Holder:
 
 
 def _are_same(first: Any, second: Any) -> bool:
-    if len(first) != len(second) or not all(map(is_, first, second)):
+    if len(first) != len(second) or not all(map(is_, first, second, strict=False)):
         return False
-    return not isinstance(first, dict) or all(map(is_, first.values(), second.values()))
+    return not isinstance(first, dict) or all(
+        map(is_, first.values(), second.values(), strict=False)
+    )
 
 
 def changed_items(before: dict[Any, Any], after: dict[Any, Any]) -> dict[Any, Any]:
@@ -252,7 +254,7 @@ class AttributeHolder(Holder):
             self._dict()[name] = value
 
     def containers(self) -> tuple[object, ...]:
-        """From Python 3.13, an instance holds the values of its ``__dict__`` itself."""
+        """An instance holds the values of its ``__dict__`` itself."""
         return self.target, self._dict()
 
 

@@ -12,7 +12,7 @@ from collections.abc import Callable, Collection
 from contextlib import AbstractContextManager, ExitStack
 from importlib import _bootstrap
 from types import FrameType
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import TYPE_CHECKING, Any
 
 from wavetank.core.interception.patches import Patches
 from wavetank.core.interception.thread_state import real_thread_id
@@ -23,7 +23,7 @@ from wavetank.stateful.user_code.call_sites import is_users_file
 if TYPE_CHECKING:
     from wavetank.stateful.module_state.savepoints import ModuleState
 
-IdentityWatch: TypeAlias = AbstractContextManager[Callable[[Collection[str]], bool]]
+type IdentityWatch = AbstractContextManager[Callable[[Collection[str]], bool]]
 """Surrounds an import. Its function says whether these modules have read a client's identity."""
 
 

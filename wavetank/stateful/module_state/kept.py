@@ -7,7 +7,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from traceback import walk_stack
 from types import CodeType, FunctionType, ModuleType
-from typing import Any, TypeVar
+from typing import Any
 
 from wavetank.core.errors import BadInput
 from wavetank.core.interception.thread_state import real_thread_id
@@ -16,14 +16,12 @@ from wavetank.stateful.module_state.discovery import is_users_class
 from wavetank.stateful.module_state.references import reachable
 from wavetank.stateful.user_code.call_sites import is_users_file
 
-T = TypeVar("T")
-
 _marked: list[object] = []
 
 _fixtures: list[Mapping[object, tuple[object, bool]]] = []
 
 
-def across_runs(value: T) -> T:
+def across_runs[T](value: T) -> T:
     """Return a list, a ``Counter`` or another mutable object that all runs and clients share.
 
     Any other state of a module is restored before each run. Use this one to collect values::

@@ -163,10 +163,7 @@ class SimpleQueueHolder(Holder):
 
     def read(self) -> Contents:
         """Return its items."""
-        items = [each for each in gc.get_referents(self.target) if each is not type(self.target)]
-        if sys.version_info < (3, 13):  # they end a list
-            items = items[0][len(items[0]) - self.target.qsize() :]
-        return tuple(items)
+        return tuple(e for e in gc.get_referents(self.target) if e is not type(self.target))
 
     def write(self, contents: Any) -> None:
         """Replace them."""
@@ -174,10 +171,6 @@ class SimpleQueueHolder(Holder):
             self.target.get_nowait()
         for each in contents:
             self.target.put(each)
-
-    def containers(self) -> tuple[object, ...]:
-        """Return the queue, and any list of its items."""
-        return self.target, *(e for e in gc.get_referents(self.target) if type(e) is list)
 
 
 class IteratorHolder(Holder):

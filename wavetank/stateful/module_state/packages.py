@@ -110,8 +110,8 @@ class Packages:
         """Forget the objects of earlier tests, and add the new modules."""
         gone = [name for name, each in self._modules.items() if sys.modules.get(name) is not each]
         packages = self.by_name.values()
-        holders = {holder for each in packages for holder, _ in each.changes(is_thorough=True)}
-        changed = {each for each in packages if not each.found.keys().isdisjoint(holders)}
+        written = {holder for each in packages for holder, _ in each.changes(is_thorough=True)}
+        changed = {each for each in packages if not each.found.keys().isdisjoint(written)}
         for name in gone:
             del self._modules[name]
             changed.update(each for each in self.by_name.values() if each.modules.pop(name, None))

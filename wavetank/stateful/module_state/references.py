@@ -12,12 +12,10 @@ from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from threading import Thread
 from types import CodeType, FrameType, FunctionType, ModuleType, TracebackType
-from typing import Any, TypeVar
+from typing import Any
 from weakref import finalize
 
 from wavetank.core.interception.connections import BufferedConnection
-
-T = TypeVar("T")
 
 MAX_FOLLOWED = 20_000
 """Most objects that one search looks at besides its roots. The nearest come first."""
@@ -31,7 +29,7 @@ _LEAD_EVERYWHERE = (
 )
 
 
-def by_class(function: Callable[[type], T]) -> Callable[[type], T]:
+def by_class[T](function: Callable[[type], T]) -> Callable[[type], T]:
     """Cache a function of a class. A class can be freed, and its metaclass may redefine ``==``."""
     results: dict[int, T] = {}
 

@@ -11,7 +11,7 @@ from difflib import get_close_matches
 from pathlib import Path
 from traceback import walk_stack
 from types import FrameType
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from wavetank.core.errors import BadInput
 from wavetank.core.models import controller_locations
@@ -34,7 +34,7 @@ class Unmatched(NamedTuple):
     callers: frozenset[str]
 
 
-QueryMatches: TypeAlias = dict[tuple[str, int, str], Unmatched | None]
+type QueryMatches = dict[tuple[str, int, str], Unmatched | None]
 """Each query by its file, line and filter. It has None once it has matched an object."""
 
 _WATCHED_QUERIES = ("objects", "get")

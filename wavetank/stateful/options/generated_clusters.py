@@ -131,7 +131,7 @@ class RunStartGenerator:
         config = cluster if self._has_scripts else evolve(self._model.config(), kube=cluster)
         try:
             return self._restrictions.apply(self._model, config)
-        except (BadInput, ValueError):  # it does not converge, or an object is invalid
+        except BadInput, ValueError:  # it does not converge, or an object is invalid
             return None
 
     def _setup_of(self, cluster: KubeConfig) -> MachineSetup | None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
 from random import Random
-from typing import Any, Self, TypeAlias
+from typing import Any, Self
 
 from attrs import evolve, field, frozen
 
@@ -31,7 +31,7 @@ from wavetank.stateful.options.built_in_invariants import (
 )
 from wavetank.stateful.options.dump_guard import DumpGuard
 
-ActionRules: TypeAlias = tuple[Row[Any], ...]
+type ActionRules = tuple[Row[Any], ...]
 
 
 @frozen

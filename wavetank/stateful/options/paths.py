@@ -71,7 +71,7 @@ def _folders_of(owner: type) -> list[Path]:
     """Return the folder of a class's file and those above it, up to the project's."""
     try:
         folders = list(Path(inspect.getfile(owner)).resolve().parents)
-    except (OSError, TypeError):
+    except OSError, TypeError:
         return []
     project = next((f for f in folders if (f / "pyproject.toml").exists() or f == Path.cwd()), None)
     return folders[: folders.index(project) + 1] if project else folders[:2]

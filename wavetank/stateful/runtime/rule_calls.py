@@ -15,7 +15,7 @@ from collections.abc import Callable, Mapping
 from functools import partial, wraps
 from inspect import isfunction, signature
 from itertools import takewhile
-from typing import TYPE_CHECKING, Any, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from attrs import frozen
 
@@ -25,9 +25,6 @@ from wavetank.stateful.user_code.snapshots import copy_containers
 
 if TYPE_CHECKING:
     from wavetank.stateful.clients.network import Request
-
-F = TypeVar("F", bound=Callable[..., Any])
-C = TypeVar("C", bound=type)
 
 
 @frozen
@@ -55,10 +52,10 @@ class ClientCall:
         return partial(self.method, client, *args, **copy_containers(self.kwargs))
 
 
-AsRequest: TypeAlias = Callable[[ClientCall], "Request[Any]"]
+type AsRequest = Callable[[ClientCall], "Request[Any]"]
 """Says how a call of a client can time out."""
 
-ResultView: TypeAlias = Callable[[Any, Any], Any]
+type ResultView = Callable[[Any, Any], Any]
 """Given the client and the result, returns what the caller gets if nothing is lost."""
 
 MAX_NAMED_ARGUMENTS = 2
@@ -71,7 +68,7 @@ def _unchanged(_client: Any, result: Any) -> Any:
     return result
 
 
-def rule_call(
+def rule_call[F: Callable[..., Any]](
     method: F, prefix: str = "", as_request: AsRequest | None = None, view: ResultView = _unchanged
 ) -> F:
     """Make the calls of a method injection points. A report names them with the ``prefix``.
@@ -113,7 +110,7 @@ def rule_call(
     return call  # type: ignore[return-value]
 
 
-def rule_calls(
+def rule_calls[C: type](
     prefix: str, as_request: AsRequest, view: ResultView = _unchanged
 ) -> Callable[[C], C]:
     """Apply :func:`rule_call` to the public methods of a client, which has an ``_execution``.
@@ -133,13 +130,15 @@ def rule_calls(
     return decorate
 
 
-def sends_no_request(method: F) -> F:
+def sends_no_request[F: Callable[..., Any]](method: F) -> F:
     """Mark a method of a client that only looks, polls or sets up the simulation."""
     vars(method)["sends_no_request"] = True
     return method
 
 
-def named_by(public_arguments: Callable[[tuple[Any, ...]], tuple[Any, ...]]) -> Callable[[F], F]:
+def named_by[F: Callable[..., Any]](
+    public_arguments: Callable[[tuple[Any, ...]], tuple[Any, ...]],
+) -> Callable[[F], F]:
     """Choose the positional arguments that the name of a call may have. A trace stores that."""
 
     def mark(method: F) -> F:

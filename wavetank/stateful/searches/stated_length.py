@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Any, TypeAlias
+from typing import Any
 
 from wavetank.core.runs.run import Run
 from wavetank.engine.turns import Offer, Played, Search
 from wavetank.stateful.context.case_failures import SearchFailure
 
-Runs: TypeAlias = Iterator[Played[SearchFailure]]
+type Runs = Iterator[Played[SearchFailure]]
 """Plays one run whenever it is resumed, and yields its end."""
 
 

@@ -147,7 +147,7 @@ class MachineTimelineTarget(TimelineTarget):
         try:
             for name in sorted(self._definitions.initializers):
                 self._call(name, picker)
-        except (UnsatisfiedAssumption, InvalidScript):
+        except UnsatisfiedAssumption, InvalidScript:
             self.is_abandoned = True
         return picker.others()
 
@@ -174,7 +174,7 @@ class MachineTimelineTarget(TimelineTarget):
             with self._execution.calls.last_watched_call():
                 self._call(choice.rule, picker, choice.inside)
             self.is_abandoned = is_same_snapshot(before, self._snapshot())
-        except (UnsatisfiedAssumption, InvalidScript):
+        except UnsatisfiedAssumption, InvalidScript:
             self.is_abandoned = True
         if not choice.inside:
             return [RuleChoice(choice.rule, picks) for picks in picker.others()]

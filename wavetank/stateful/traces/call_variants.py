@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import TYPE_CHECKING, Any
 
 from attrs import evolve, frozen
 
@@ -25,7 +25,7 @@ from wavetank.stateful.traces.interruptions import (
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine
 
-Plan: TypeAlias = tuple[Injection, ...]
+type Plan = tuple[Injection, ...]
 
 MAX_RUNS = 2000
 """Most runs in one search of variants. A replay that needs more is undecided."""

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from functools import partial
 from itertools import chain
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import TYPE_CHECKING, Any
 
 from attrs import evolve
 
@@ -52,7 +52,7 @@ from wavetank.stateful.traces.other_corners import in_main_corners
 if TYPE_CHECKING:
     from wavetank.stateful.base import MachineClass
 
-ScriptCandidate: TypeAlias = Candidate[MachineScript]
+type ScriptCandidate = Candidate[MachineScript]
 
 _IMPOSSIBLE_RUN = (NotConverged, InvalidScript, BadInput)
 """The cluster does not start, or a rule cannot be called, or names an object that is now gone."""

@@ -8,7 +8,7 @@ from functools import cache
 from pathlib import Path
 from traceback import walk_stack, walk_tb
 from types import CodeType, FrameType
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from wavetank.core.secrets.secret_texts import hide_in_message
 from wavetank.core.traces.places import RESTART_CALL, Injection, Interruption, When
@@ -51,7 +51,7 @@ class SourceLine(NamedTuple):
         return f"{Path(self.file).name}:{self.number}"
 
 
-CallSite: TypeAlias = tuple[SourceLine, ...]
+type CallSite = tuple[SourceLine, ...]
 """The line of the rule, and then that of the helper which makes the call, if one does."""
 
 

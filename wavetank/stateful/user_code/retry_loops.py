@@ -10,15 +10,15 @@ import ast
 from collections.abc import Iterable, Iterator, Sequence
 from functools import lru_cache
 from itertools import pairwise
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from wavetank.stateful.user_code.statements import Nesting
 from wavetank.stateful.user_code.user_source import last_name
 
-Guard: TypeAlias = ast.Try | ast.TryStar | ast.With | ast.AsyncWith
+Guard = ast.Try | ast.TryStar | ast.With | ast.AsyncWith
 """A statement that can catch an exception."""
 
-_Loop: TypeAlias = ast.For | ast.AsyncFor | ast.While
+_Loop = ast.For | ast.AsyncFor | ast.While
 
 
 class Retry(NamedTuple):

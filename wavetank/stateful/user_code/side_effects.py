@@ -98,7 +98,7 @@ _EXTERNAL_PACKAGES = frozenset(
 )
 """Names and packages by which code uses files, processes, the network or hidden state."""
 
-_PICKING_OPERATIONS = ("BINARY_SUBSCR", "BINARY_SLICE", "UNPACK_SEQUENCE", "UNPACK_EX")
+_PICKING_OPERATIONS = ("BINARY_SLICE", "UNPACK_SEQUENCE", "UNPACK_EX")
 
 
 class _Unwatchable(Exception):
@@ -152,7 +152,9 @@ class SharedState:
     def has_changed(self) -> bool:
         """Return whether any of the objects now refers to something else."""
         now = self._read()
-        return len(now) != len(self._contents) or not all(map(is_, now, self._contents))
+        return len(now) != len(self._contents) or not all(
+            map(is_, now, self._contents, strict=False)
+        )
 
     def _read(self) -> list[object]:
         # Each object is followed by a marker, so that an item cannot move to the next unnoticed.
@@ -252,18 +254,16 @@ class SharedState:
         operations = (each for each in _instructions(code) if each.opname != "COPY")
         for previous, operation in pairwise(operations):
             name = operation.argval
-            if operation.opname in ("LOAD_ATTR", "LOAD_METHOD"):
+            if operation.opname == "LOAD_ATTR":
                 self.attributes.add(name)
             elif operation.opname == "IMPORT_NAME":
                 self._note_unread(name)
-            elif operation.opname == "KW_NAMES":  # up to Python 3.12
-                self.keywords.update(code.co_consts[operation.arg or 0])
             elif operation.opname == "CALL_KW" and type(previous.argval) is tuple:
                 self.keywords.update(previous.argval)
             if operation.opname == "LOAD_GLOBAL":
                 yield self._library_name(function.__globals__.get(name, vars(builtins).get(name)))
             elif operation.opcode in dis.hasname and not operation.opname.startswith("STORE_"):
-                # From Python 3.13, one operation can load two variables.
+                # One operation can load two variables.
                 loaded = (
                     previous.argval[-1:] if type(previous.argval) is tuple else (previous.argval,)
                 )
@@ -347,7 +347,7 @@ def _instructions(code: CodeType) -> tuple[dis.Instruction, ...]:
 
 
 def _picks_items(code: CodeType) -> bool:
-    """From Python 3.14, a subscript is a binary operation with the argument ``[]``."""
+    """A subscript is a binary operation with the argument ``[]``."""
     operations = _instructions(code)
     return any(each.opname in _PICKING_OPERATIONS or each.argrepr == "[]" for each in operations)
 

@@ -33,7 +33,7 @@ def is_same_snapshot(before: Any, after: Any) -> bool:
         before = list(before.items())
         after = list(after.items())
     if type(before) in (list, tuple):
-        return len(before) == len(after) and all(map(is_same_snapshot, before, after))
+        return len(before) == len(after) and all(map(is_same_snapshot, before, after, strict=False))
     return type(before) in (int, str, bool, float, set, frozenset, NoneType) and before == after
 
 

@@ -7,11 +7,10 @@ from collections.abc import Iterator
 from functools import lru_cache
 from itertools import islice
 from types import CodeType
-from typing import TypeAlias
 
 from wavetank.stateful.user_code.user_source import last_name, parse_file
 
-Nesting: TypeAlias = tuple[ast.stmt, ...]
+type Nesting = tuple[ast.stmt, ...]
 """A function and its statements around a line, outermost first. Empty if there is no source."""
 
 _EXPECTING_ERRORS = ("raises", "assertRaises", "assertRaisesRegex")

@@ -68,7 +68,7 @@ def attribute_of(value: Any, name: str) -> Any:
     if _is_field(member):
         try:
             return member.__get__(value)
-        except (AttributeError, TypeError):  # it is unset, or was copied from another class
+        except AttributeError, TypeError:  # it is unset, or was copied from another class
             return None
     if is_class:
         member = _member(value, name)

@@ -74,7 +74,7 @@ class DaskWorkers:
             return []
         try:
             batches = [(each := given[n::tasks], pickle.dumps(each)) for n in range(tasks)]
-        except (pickle.PicklingError, AttributeError):  # an action of a local class
+        except pickle.PicklingError, AttributeError:  # an action of a local class
             return []
         for batch, pickled in batches:
             self._count += 1

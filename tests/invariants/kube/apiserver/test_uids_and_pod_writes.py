@@ -36,7 +36,7 @@ class ManualWrites:
 
     def _step(
         self, verb: str, obj: Any, before: Any, store: Any, *more: Observation
-    ) -> "ManualWrites":
+    ) -> ManualWrites:
         meta = obj.metadata
         request = Delete(obj.kind, key_of(obj), grace_period_seconds=0)
         event = ApiEvent(
@@ -49,12 +49,12 @@ class ManualWrites:
         self.said = {finding.invariant.name: finding.evidence for finding in found}
         return self
 
-    def put(self, obj: Any, *more: Observation) -> "ManualWrites":
+    def put(self, obj: Any, *more: Observation) -> ManualWrites:
         before = self.plane.object(obj.kind, key_of(obj))
         store = self.plane.store.put(store_key(obj.kind, key_of(obj)), obj)
         return self._step("created" if before is None else "updated", obj, before, store, *more)
 
-    def delete(self, obj: Any) -> "ManualWrites":
+    def delete(self, obj: Any) -> ManualWrites:
         before = self.plane.object(obj.kind, key_of(obj))
         store = self.plane.store.delete(store_key(obj.kind, key_of(obj)))
         return self._step("deleted", before, before, store)

@@ -75,7 +75,7 @@ def test_enabled_actions_are_within_the_domains(model: Model[Any]) -> None:
         for rule in model.rules:
             for action in rule.enabled(state):
                 values = [getattr(action, field.name) for field in fields(rule.action)]
-                assert all(map(contains, rule.domains(state), values)), action
+                assert all(map(contains, rule.domains(state), values, strict=False)), action
 
 
 @pytest.mark.slow

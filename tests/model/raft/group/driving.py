@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, TypeVar
+from typing import Any
 
 from wavetank.model.assembled.raft import RAFT
 from wavetank.model.interface import Action, Observation
@@ -12,8 +12,6 @@ from wavetank.model.raft.group.observed import Handled
 from wavetank.model.raft.group.rules import Apply, Deliver, HearDisk, Sync, TimeOut
 from wavetank.model.raft.node import Node, Role
 from wavetank.model.raft.progress import Progress
-
-O = TypeVar("O", bound=Observation)  # noqa: E741
 
 
 def new_group(**config: Any) -> RaftGroup:
@@ -36,7 +34,7 @@ def after_actions(group: RaftGroup, *actions: Action) -> RaftGroup:
     return step_and_observe(group, *actions)[0]
 
 
-def observations_of(kind: type[O], seen: list[Observation]) -> list[O]:
+def observations_of[O: Observation](kind: type[O], seen: list[Observation]) -> list[O]:
     """What of a kind was observed."""
     return [each for each in seen if isinstance(each, kind)]
 

@@ -163,7 +163,7 @@ class ManagerContainer:
         value = self._pod[part].get(name, "default" if name == "serviceAccountName" else "")
         if isinstance(value, dict):
             quoted = (json.dumps(value[key], ensure_ascii=False) for key in sorted(value))
-            return "\n".join(map("{}={}".format, sorted(value), quoted))
+            return "\n".join(map("{}={}".format, sorted(value), quoted, strict=False))
         return str(value)
 
     def _resource(self, reference: Mapping[str, Any]) -> str:

@@ -169,7 +169,7 @@ class ProcessHunt(OperatorHunt):
         """Why the operator's clock is not simulated, or "" if it is."""
         return self.process.why_real_time
 
-    def plans(self, seed: int, loop: SearchLoop) -> Generator[PlanWithFaults, None, None]:
+    def plans(self, seed: int, loop: SearchLoop) -> Generator[PlanWithFaults]:
         """Yield the plans. On simulated time, the second one ends with a long idle period."""
         attempts = super().plans(seed, loop)
         yield (first := next(attempts))

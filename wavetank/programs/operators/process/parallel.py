@@ -58,7 +58,7 @@ class ParallelProcessHunt(ProcessHunt):
         """Return False: the plans end instead, once every run that has begun is judged."""
         return False
 
-    def plans(self, seed: int, loop: SearchLoop) -> Generator[PlanWithFaults, None, None]:
+    def plans(self, seed: int, loop: SearchLoop) -> Generator[PlanWithFaults]:
         """Yield the attempts that this process must make, and give the others to forks."""
         try:
             for attempt in super().plans(seed, loop):
@@ -81,7 +81,7 @@ class ParallelProcessHunt(ProcessHunt):
             self.oracle.fault_free(attempt[0])
             self.on_run(self._phase)
             self._pending[ForkedCall(partial(self._report, *attempt))] = attempt
-        except (OSError, OutOfTimeError):  # no more processes, or no more time
+        except OSError, OutOfTimeError:  # no more processes, or no more time
             return False
         self.runs += 1
         return True

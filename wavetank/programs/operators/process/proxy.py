@@ -92,7 +92,7 @@ class _ConnectTunnel:
         try:
             if plain := self._tls.receive(data):
                 self._inner.receive(plain)
-        except (ssl.SSLError, UnicodeError, BadRequestError):
+        except ssl.SSLError, UnicodeError, BadRequestError:
             attempt = f"reach {self._origin} without HTTP/1 or without trusting $SSL_CERT_FILE"
             self._simulation.note_refusal(attempt)
             self._outer.end()

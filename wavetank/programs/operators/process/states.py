@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from enum import Enum, auto
-from typing import TypeVar, cast
+from typing import cast
 
 
 class Event(Enum):
@@ -87,9 +87,7 @@ TRANSITIONS: Mapping[Enum, Mapping[Event, Enum]] = {
 }
 """The next state, by state and event. Any other event leaves a state as it is."""
 
-State = TypeVar("State", Connection, Clock, Failover, Ending)
 
-
-def next_state(state: State, event: Event) -> State:
+def next_state[State: (Connection, Clock, Failover, Ending)](state: State, event: Event) -> State:
     """Return the state after an event."""
     return cast(State, TRANSITIONS[state].get(event, state))

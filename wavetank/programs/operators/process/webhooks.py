@@ -12,7 +12,7 @@ from base64 import b64decode, b64encode
 from collections.abc import Callable, Coroutine, Sequence
 from contextlib import closing, suppress
 from selectors import DefaultSelector, SelectorKey
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from attrs import evolve
 
@@ -38,7 +38,6 @@ from wavetank.programs.serve.webhook_client import IGNORE_CERT_DATES_KEY
 if TYPE_CHECKING:
     from wavetank.programs.operators.process.process_run import ProcessRun
 
-T = TypeVar("T")
 
 STARTUP_S, IDLE_STARTUP_S = 120.0, 3.0
 """How long a user waits for a running operator to serve: simulated seconds, and real idle ones."""
@@ -149,7 +148,7 @@ class OperatorWebhooks(WebhookCaller):
             while not (cluster.is_up or cluster.is_over) and cluster.agenda.now <= give_up:
                 cluster.wait_a_moment()
 
-    def _finish(self, work: Coroutine[Any, Any, T], meanwhile: Callable[[], None]) -> T:
+    def _finish[T](self, work: Coroutine[Any, Any, T], meanwhile: Callable[[], None]) -> T:
         """Run a call in the operator's network. Call ``meanwhile`` whenever the operator waits."""
         pod, stopwatch, is_calling = self._simulation.pod, self._simulation.stopwatch, True
 

@@ -268,7 +268,7 @@ class Scheduler:
         try:
             self._channel.send("wait", self.now, deadline, reports)
             reply = self._channel.receive()
-        except (EOFError, OSError):
+        except EOFError, OSError:
             os._exit(0)
         if not reply:  # killed: no cleanup code runs, as with SIGKILL
             os._exit(0)

@@ -11,7 +11,7 @@ from collections.abc import Callable, Hashable, Iterable, Sequence
 from functools import partial
 from itertools import chain, product, starmap
 from math import prod
-from typing import Any, TypeVar
+from typing import Any
 
 from wavetank.invariants.invariant import Invariant
 from wavetank.invariants.raft.quorums import members_of
@@ -39,8 +39,6 @@ from wavetank.search.explore.raft.member_transitions import (
 from wavetank.search.explore.space import ReductionFailed, ViolationFound
 from wavetank.search.explore.symmetry import violations_as_symmetry_errors
 
-T = TypeVar("T")
-
 PROJECTED_TYPES = frozenset((Member, VolatileState, Node, Disk, PersistentState, Unstable, Message))
 
 MAX_CACHE_ENTRIES = 400_000
@@ -67,7 +65,7 @@ class ProjectionCache:
         )
         self.held: set[Hashable] = set()
 
-    def learning(self, ask: Callable[..., T], *about: Any) -> T:
+    def learning[T](self, ask: Callable[..., T], *about: Any) -> T:
         """Call ``ask`` repeatedly until the projections include every field that it reads."""
         while True:
             try:

@@ -276,7 +276,9 @@ class RaftSpace(StateSpace):
         values = [places.value(member) for member in state.state.members.values()]
         queues = places.backlogs(encoded)
         for place in numbers:
-            if (place ^ encoded) & FIELD_MASK or not all(map(le, queues, places.backlogs(place))):
+            if (place ^ encoded) & FIELD_MASK or not all(
+                map(le, queues, places.backlogs(place), strict=False)
+            ):
                 continue
             pending = [
                 [observed for each, observed in places.bundle.values[bundle] if each == value]

@@ -63,7 +63,7 @@ class WorkerPool:
                 self._pipes[number].recv() if number else method(self._own, *whom[0])
                 for number in sorted(whom)
             ]
-        except (EOFError, ConnectionError):
+        except EOFError, ConnectionError:
             raise WorkerLost from None
         for result in results:
             if isinstance(result, Exception):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterator
-from typing import Any, TypeAlias
+from typing import Any
 
 from wavetank.invariants.kube.oracle.api_defaults import apply_defaults
 from wavetank.invariants.kube.oracle.api_objects import (
@@ -30,7 +30,7 @@ from wavetank.search.generation.api.field_overrides import (
 from wavetank.search.generation.api.samples import load_sample_file, load_samples
 from wavetank.search.generation.variations.boundaries import qualified_field_name
 
-SessionStep: TypeAlias = tuple[str, Any]
+type SessionStep = tuple[str, Any]
 """A command and its body, as described in ``sessions.yaml``."""
 
 

@@ -11,7 +11,7 @@ import json
 import re
 from collections.abc import Callable, Iterable, Iterator
 from functools import cache
-from typing import Any, TypeAlias
+from typing import Any
 
 from wavetank.invariants.kube.oracle.api_constraints import (
     condition_holds,
@@ -33,7 +33,7 @@ from wavetank.model.api.structural.schema import EMPTY_SCHEMA
 from wavetank.search.generation.api.samples import load_sample_file, load_samples
 from wavetank.search.generation.variations.boundaries import qualified_field_name
 
-FieldOverride: TypeAlias = dict[FieldPath, Any]
+FieldOverride = dict[FieldPath, Any]
 """New values by their paths. None removes a field."""
 
 _LONGEST_DNS_LABEL = "0-" + "a" * 61

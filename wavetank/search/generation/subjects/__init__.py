@@ -11,12 +11,11 @@ import pkgutil
 from collections.abc import Callable, Mapping
 from functools import cache
 from importlib import import_module
-from typing import TypeAlias
 
 from wavetank.search.generation.choices import Choices
 from wavetank.search.generation.draft import ClusterDraft
 
-Subject: TypeAlias = Callable[[Choices, ClusterDraft], None]
+type Subject = Callable[[Choices, ClusterDraft], None]
 
 SIMPLEST_SUBJECT = "deployment"
 """The subject that generated clusters shrink to."""

@@ -94,7 +94,7 @@ def read_sequences(path: Path) -> Iterator[RecordedSequence]:
             yield RecordedSequence(
                 location, str(data["etcd"]), beginning, exchanges, data["watches"]
             )
-        except (LookupError, TypeError):
+        except LookupError, TypeError:
             raise BadInput(
                 f"{location}: expected a line written by `wavetank conform etcd --record`"
             ) from None

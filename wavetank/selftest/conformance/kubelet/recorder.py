@@ -57,7 +57,7 @@ POLL_INTERVAL_SECONDS = 0.25
 """Seconds between two observations of the containers."""
 
 
-def record_scenarios(folder: Path, stories: Sequence[Any]) -> Generator[Any, None, None]:
+def record_scenarios(folder: Path, stories: Sequence[Any]) -> Generator[Any]:
     """Yield each scenario with its observations (``seen``) when it ends. Raises ``BadInput``."""
     require_programs(folder, "kube-apiserver", "kubelet")
     read_service_descriptors(folder / "kubelet")

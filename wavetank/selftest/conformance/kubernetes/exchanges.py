@@ -49,7 +49,7 @@ def _is_trace_file(path: Path) -> bool:
     """Return whether the file is one JSON object with a ``"layer"`` key, and so not a recording."""
     try:
         data = json.loads(path.read_bytes())
-    except (OSError, ValueError, RecursionError):
+    except OSError, ValueError, RecursionError:
         return False
     return isinstance(data, dict) and "layer" in data
 
@@ -132,5 +132,5 @@ def _parse_body(text: str) -> Any:
     """
     try:
         return json.loads(text) if text else None
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None

@@ -7,7 +7,6 @@ commands are implemented; ``read-index`` is an addition.
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TypeVar
 
 from wavetank.model.evolve import evolve
 from wavetank.model.raft.conf_change import ConfChange, ConfChangeTransition
@@ -30,7 +29,6 @@ CONF_CHANGE_TRANSITIONS = {
     "implicit": ConfChangeTransition.IMPLICIT,
     "explicit": ConfChangeTransition.EXPLICIT,
 }
-T = TypeVar("T")
 MESSAGE_TYPES = {each.value: each for each in MessageType}
 
 
@@ -233,7 +231,7 @@ class InteractionEnv:
             self.group.output.level = before
 
 
-def _parse_or_reject(parse: Callable[[str], T], text: str) -> T:
+def _parse_or_reject[T](parse: Callable[[str], T], text: str) -> T:
     """Parse a value. A parse error becomes part of the command's output."""
     try:
         return parse(text)

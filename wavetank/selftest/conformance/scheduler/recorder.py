@@ -41,7 +41,7 @@ _PODS_API_PATH = f"/api/v1/namespaces/{_NAMESPACE}/pods"
 _POD_DELETION_LOG_PATTERN = re.compile(r'Delete event for scheduled pod" .*?pod="\w+/(.+?)"')
 
 
-def record_decisions(folder: Path, seed: int, count: int) -> Generator[dict[str, Any], None, None]:
+def record_decisions(folder: Path, seed: int, count: int) -> Generator[dict[str, Any]]:
     """Run the programs in this folder, and yield the recording so far after each decision."""
     require_programs(folder, "kube-apiserver", "kube-scheduler")
     with run_api_server(str(folder / "kube-apiserver")) as server:

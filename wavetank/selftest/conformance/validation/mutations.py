@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from functools import cache
 from random import Random
-from typing import Any, TypeAlias
+from typing import Any
 
 from wavetank.manifests.field_values import FieldPath
 from wavetank.model.api.feature_gates import DISABLED_BY_DEFAULT, is_disabled_field
@@ -25,7 +25,7 @@ from wavetank.selftest.conformance.kubernetes.record.sample_objects import (
 
 NAMESPACE = "default"
 
-FieldEdit: TypeAlias = list[Any]
+FieldEdit = list[Any]
 """``[path, value]`` sets a field, and ``[path]`` removes it."""
 
 SIBLING_MUTATION_SHARE = 0.2

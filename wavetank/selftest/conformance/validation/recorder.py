@@ -36,7 +36,7 @@ MAX_MESSAGE_CHARS = 120
 
 def record_mutations(
     binary: str, etcd: str | None, seed: int, rounds: int
-) -> Generator[dict[str, Any], None, None]:
+) -> Generator[dict[str, Any]]:
     """Yield one line of a recording for each valid object."""
     off_by_default = re.findall(
         r"(\w+)=true\|false \(\w+ - default=false", run_program(binary, "--help")

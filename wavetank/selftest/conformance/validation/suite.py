@@ -79,7 +79,7 @@ class ValidationSuite(Suite[dict[str, Any], MutationResult]):
                 collection_path_of(data["object"], NAMESPACE)
                 for edits, _, _ in data["mutations"]:
                     apply_mutation(data["object"], edits)
-            except (AttributeError, LookupError, TypeError, ValueError):
+            except AttributeError, LookupError, TypeError, ValueError:
                 expected = "expected an object and its mutations, each as [edits, code, error]"
                 raise BadInput(f"{path}:{number}: {expected}") from None
             yield {"id": str(number)} | data

@@ -61,7 +61,7 @@ def is_lost(calls: Sequence[Call], error: BaseException) -> bool:
     retry, (retrier, *callers) = found
     frame = retrier.frame
     operation = dis.opname[frame.f_code.co_code[frame.f_lasti]]
-    if operation not in ("RETURN_VALUE", "RETURN_CONST"):  # it has raised, or is still trying
+    if operation != "RETURN_VALUE":  # it has raised, or is still trying
         has_raised = operation == "RAISE_VARARGS" or _is_latest_outcome(error, frame)
         return has_raised and _is_replacement_lost(callers, error)
     has_given_up = retry.success_lines is not None and not _has_returned_on(retry, frame)

@@ -3,15 +3,13 @@
 from __future__ import annotations
 
 from types import FrameType
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from wavetank.stateful.calls.concurrency.tasks import Task
 from wavetank.stateful.user_code.call_sites import is_users_file
 
 if TYPE_CHECKING:
     from wavetank.stateful.calls.concurrency.runtime import Runtime
-
-T = TypeVar("T")
 
 
 class LockWatcher:
@@ -20,7 +18,7 @@ class LockWatcher:
     def __init__(self, runtime: Runtime) -> None:
         self._runtime = runtime
 
-    def own_lock(self, lock: T) -> T:
+    def own_lock[T](self, lock: T) -> T:
         """Return the present process's twin of a lock in a module."""
         return self._runtime.processes.own_lock(lock)
 

@@ -9,13 +9,11 @@ from __future__ import annotations
 from collections.abc import Callable
 from contextvars import copy_context
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any
 
 from wavetank.core.interception.thread_state import AsyncioState
 from wavetank.stateful.calls.unwinding import Unwind
 from wavetank.stateful.hypothesis_api.overhead import call_in_large_stack_chunk
-
-T = TypeVar("T")
 
 
 class Halting:
@@ -40,7 +38,7 @@ class KilledCode:
         self.halted: list[Callable[[], object]] = []
         self._procedure: Any = None
 
-    def call_haltable(self, procedure: Callable[[], T]) -> T | None:
+    def call_haltable[T](self, procedure: Callable[[], T]) -> T | None:
         """Call a procedure on a greenlet of its own. Return None if it halts."""
         __tracebackhide__ = True
         from greenlet import greenlet

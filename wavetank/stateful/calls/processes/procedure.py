@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import ExitStack, contextmanager
 from contextvars import copy_context
 from functools import partial
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from wavetank.stateful.calls.concurrency.finalizers import finalize_young_objects
 from wavetank.stateful.calls.concurrency.runtime import Runtime
@@ -30,7 +30,6 @@ if TYPE_CHECKING:
     from wavetank.stateful.calls.rule_run import RuleRun
     from wavetank.stateful.execution.execution import Execution
 
-T = TypeVar("T")
 
 CALLS_USERS_FUNCTIONS = True
 """Gives a procedure that an installed package defines the simulated clock."""
@@ -90,7 +89,7 @@ class ProcedureProcess:
         runner = self._stopper.runner
         self._processes.fork(partial(sharing_of_test, modules, machine, functions, runner))
 
-    def call(self, function: Callable[[], T], *, will_be_killed: bool) -> T | None:
+    def call[T](self, function: Callable[[], T], *, will_be_killed: bool) -> T | None:
         """Call the procedure's function, with context variables of its own."""
         __tracebackhide__ = True
         with self._running(will_be_killed=will_be_killed):
@@ -101,7 +100,7 @@ class ProcedureProcess:
             self._stopper.raise_if_stopped()
             return result
 
-    def _main(self, function: Callable[[], T]) -> T:
+    def _main[T](self, function: Callable[[], T]) -> T:
         __tracebackhide__ = True
         self._stopper.begin(sys._getframe())
         try:

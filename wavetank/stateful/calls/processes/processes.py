@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from math import inf
 from random import Random
-from typing import Any, TypeVar
+from typing import Any
 
 from attrs import define, field
 
@@ -19,8 +19,6 @@ from wavetank.stateful.module_state.holders import Holder, VariableHolder, chang
 from wavetank.stateful.module_state.native_holders import TWINNED, LockHolder, PoolHolder
 from wavetank.stateful.module_state.savepoints import Look, ModuleState, Savepoint, forget_tasks
 from wavetank.stateful.module_state.sharing import Sharing
-
-T = TypeVar("T")
 
 FIRST_PROCESS_ID = 4_200_001
 """Linux gives no process an ID above 2**22, so a signal to a client can hit no real one."""
@@ -204,7 +202,7 @@ class Processes:
         self.modules.release(process.modules)
         self.randomness.use(str(process.pid or ""))
 
-    def call_in(self, number: int, function: Callable[[], T]) -> T:
+    def call_in[T](self, number: int, function: Callable[[], T]) -> T:
         """Call a function while the process of a client is present."""
         __tracebackhide__ = True
         present = self.present.number
@@ -232,7 +230,7 @@ class Processes:
 
     # Locks and pools.
 
-    def own_lock(self, lock: T) -> T:
+    def own_lock[T](self, lock: T) -> T:
         """Return the lock that the present process has in the place of this one."""
         found = self._locks.get(id(lock))
         if found is None or not self.present.number or found in self._fork.shared:

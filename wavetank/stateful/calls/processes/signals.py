@@ -73,7 +73,7 @@ class Signals:
         """Patch them until the procedure ends."""
         patches = self._runtime.patches
         patches.replace(_BUILT_IN, signal=self._set_handler, getsignal=self._get_handler)
-        replacements = {
+        replacements: dict[str, Callable[..., Any]] = {
             "kill": self._kill,
             "killpg": self._kill_group,
             "raise_signal": self._raise,

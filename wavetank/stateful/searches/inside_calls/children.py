@@ -153,7 +153,9 @@ def next_random_order(plan: Plan, random: Random) -> Plan:
     choices = plan.shuffles
     tasks = sorted({name for each in choices for name in (each.chosen, *each.others)})
     order = (name for _ in choices for name in random.sample(tasks, len(tasks)))
-    return evolve(plan, injections=tuple(map(Choice.turn_of, choices[:MAX_RANDOM_TURNS], order)))
+    return evolve(
+        plan, injections=tuple(map(Choice.turn_of, choices[:MAX_RANDOM_TURNS], order, strict=False))
+    )
 
 
 # Faults, kills, the events of the network, and delays.

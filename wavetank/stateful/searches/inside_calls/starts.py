@@ -65,7 +65,7 @@ class Starts:
         try:
             machine = test.new_template()
             initializers = tuple(simplest_initializers(machine))
-        except (InvalidScript, UnsatisfiedAssumption):  # only a random run can begin
+        except InvalidScript, UnsatisfiedAssumption:  # only a random run can begin
             return
         opens_rules = not is_cluster and (test.setup().faults or has_procedure)
         calls: list[Call] = []
