@@ -25,6 +25,7 @@ from wavetank.core.output.brief import briefly
 from wavetank.core.output.failure_listener import STOP_REASON, announce_interrupt, listening
 from wavetank.plugin.progress import log_at_once, log_if_slow
 from wavetank.plugin.settings import is_brief
+from wavetank.plugin.tank_fixture import is_searched
 from wavetank.plugin.trace_origins import expects_failure, note_machine
 
 if TYPE_CHECKING:
@@ -35,7 +36,7 @@ _INTERRUPTED_KEY = pytest.StashKey[bool]()
 
 
 def _is_machine(item: pytest.Item) -> bool:
-    return hasattr(getattr(item, "cls", None), "wavetank_machine")
+    return hasattr(getattr(item, "cls", None), "wavetank_machine") or is_searched(item)
 
 
 def _runs_machine(item: pytest.Item) -> bool:
@@ -45,7 +46,7 @@ def _runs_machine(item: pytest.Item) -> bool:
 
 
 def is_simulation_test(item: pytest.Item) -> bool:
-    """Return whether a test is the ``TestCase`` of a machine, or uses ``tank_simulation``."""
+    """Return whether it is a machine's ``TestCase``, or uses ``tank`` or ``tank_simulation``."""
     return _is_machine(item) or "tank_simulation" in getattr(item, "fixturenames", ())
 
 

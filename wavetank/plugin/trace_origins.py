@@ -6,12 +6,13 @@ the result of a replay would say nothing about the test.
 
 from __future__ import annotations
 
-from contextlib import suppress
 from inspect import signature
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import pytest
+
+from wavetank.plugin import private_api
 
 if TYPE_CHECKING:
     from wavetank.core.traces.trace import Trace
@@ -72,11 +73,7 @@ def with_origin(item: pytest.Item, trace: Trace) -> Trace:
 
 def expects_failure(item: pytest.Item) -> bool:
     """Return whether a test has ``expectedFailure``, or an ``xfail`` mark that pytest applies."""
-    # The function is private to pytest, which reports an invalid condition at setup.
-    with suppress(ImportError, pytest.fail.Exception):
-        from _pytest.skipping import evaluate_xfail_marks
-
-        if not item.config.getoption("runxfail", True) and evaluate_xfail_marks(item):
-            return True
+    if not item.config.getoption("runxfail", True) and private_api.has_applicable_xfail_mark(item):
+        return True
     owners = getattr(item, "cls", None), getattr(item, "function", None)
     return any(getattr(each, "__unittest_expecting_failure__", False) for each in owners)

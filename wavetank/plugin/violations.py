@@ -25,6 +25,7 @@ from wavetank.invariants.validation import InvalidInvariantError
 from wavetank.plugin.items import format_with_headline, report_deviation_impact, save_counterexample
 from wavetank.plugin.real import format_real_confirmation
 from wavetank.plugin.settings import is_brief
+from wavetank.plugin.tank_fixture import is_searched
 from wavetank.plugin.trace_files import trace_folder_of
 from wavetank.plugin.trace_origins import with_origin
 from wavetank.report.explanation.failures import explain_trace
@@ -51,6 +52,7 @@ def report_violations(item: pytest.Item, error: BaseException, report: Any) -> N
     if isinstance(error, BadInput) and (
         isinstance(error, AssertionError | NotSimulated)
         or getattr(item, "name", "") == "runTest"
+        or is_searched(item)
         or (not counterexamples and "tank_simulation" in getattr(item, "fixturenames", ()))
     ):
         text = str(error)  # a wrong option, or nothing tested: the traceback is all our code

@@ -31,6 +31,7 @@ from .machines import KubeMachine as KubeMachine
 from .machines import NetworkMachine as NetworkMachine
 from .machines import RaftMachine as RaftMachine
 from .machines import RunbookMachine as RunbookMachine
+from .machines import Tank as Tank
 from .module_state.kept import across_runs as across_runs
 from .options.behaviours import UnusedBehaviourWarning as UnusedBehaviourWarning
 from .options.read_options import ReadOptions as ReadOptions

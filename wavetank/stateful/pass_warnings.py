@@ -138,4 +138,5 @@ def _test_of(machine: MachineClass) -> tuple[str, str, int]:
     if code := getattr(function and unwrap(function), "__code__", None):
         return name, code.co_filename, code.co_firstlineno
     definition = class_definition(machine)
-    return name, file_of_module(machine.__module__), definition.lineno if definition else 1
+    line = definition.lineno if definition else vars(machine).get("__firstlineno__", 1)
+    return name, file_of_module(machine.__module__), line

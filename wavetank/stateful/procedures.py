@@ -76,34 +76,35 @@ def procedure(
     """
     if method is not None and not isfunction(method):
         raise InvalidDefinition(f"@procedure({method!r:.40}): name the option: {_OPTION_NAMES}")
-    _check_seconds("restart_after", restart_after)
-    _check_seconds("within", within)
-    if type(lost_replies) is not bool:
-        raise InvalidDefinition(f"@procedure(lost_replies={lost_replies!r:.40}): expected a bool")
+    options = procedure_options("@procedure", restart_after, lost_replies, within)
     for name, value in arguments.items():
         if not isinstance(value, SearchStrategy):
             raise InvalidDefinition(
                 f"@procedure({name}={value!r:.40}): the options are {_OPTION_NAMES}, and any other "
                 "keyword needs a strategy"
             )
-    options = RuleOptions(
-        is_procedure=True,
-        restart_after=restart_after,
-        lost_replies=lost_replies,
-        within=within,
-    )
-    declare = partial(_declare_procedure, options, arguments)
+    declare = partial(declare_procedure, options, arguments)
     return declare if method is None else declare(method)
 
 
-def _check_seconds(option: str, seconds: object) -> None:
-    if seconds is not None and (type(seconds) is not int or seconds < 0):
-        raise InvalidDefinition(
-            f"@procedure({option}={seconds!r:.40}): expected whole seconds, as in {option}=15"
-        )
+def procedure_options(
+    decorator: str, restart_after: Any = None, lost_replies: Any = False, within: Any = None
+) -> RuleOptions:
+    """Return the options that a decorator has got. Raises ``InvalidDefinition``."""
+    for option, seconds in (("restart_after", restart_after), ("within", within)):
+        if seconds is not None and (type(seconds) is not int or seconds < 0):
+            raise InvalidDefinition(
+                f"{decorator}({option}={seconds!r:.40}): expected whole seconds, as in {option}=15"
+            )
+    if type(lost_replies) is not bool:
+        raise InvalidDefinition(f"{decorator}(lost_replies={lost_replies!r:.40}): expected a bool")
+    return RuleOptions(
+        is_procedure=True, restart_after=restart_after, lost_replies=lost_replies, within=within
+    )
 
 
-def _declare_procedure(options: RuleOptions, arguments: dict[str, Any], method: Any) -> Any:
+def declare_procedure(options: RuleOptions, arguments: dict[str, Any], method: Any) -> Any:
+    """Return a method as a rule that runs once, with strategies for its ``arguments``."""
     name = method.__name__
     if isgeneratorfunction(method) or iscoroutinefunction(method):
         raise InvalidDefinition(

@@ -18,6 +18,11 @@ def require_package(feature: str, package: str, *also_needed: str) -> None:
         ) from ModuleNotFoundError(package, name=package)
 
 
+def has_extra(extra: str) -> bool:
+    """Return whether the packages of one of wavetank's extras are installed."""
+    return all(map(find_spec, _PACKAGES_OF_EXTRAS[extra]))
+
+
 def require_extra(feature: str, extra: str) -> None:
     """Raise ``BadInput`` unless the packages of one of wavetank's extras are installed."""
     for package in _PACKAGES_OF_EXTRAS[extra]:

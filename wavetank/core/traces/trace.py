@@ -131,6 +131,9 @@ class MachineRecord:
     has_clients: bool = False
 
 
+FUNCTION_DRIVER = "test function"
+"""The ``driver`` of the trace of a test function that takes ``tank``."""
+
 CONCURRENT_CLIENT_SUFFIX = " of concurrently"
 """How the name of etcd's client ends if it is a task of ``concurrently``."""
 

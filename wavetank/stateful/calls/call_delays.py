@@ -34,7 +34,7 @@ def delays_of(log: RuleLog) -> list[Injection]:
     after_changes: dict[Hashable, Place] = {}
     for previous, call in pairwise(log.records):
         numbers[call.name] += 1
-        if not may_be_late(call.name):
+        if call.is_of_fixture or not may_be_late(call.name):
             continue
         places.append(Place(call.name, numbers[call.name], When.BEFORE, MAX_DELAY_SECONDS))
         if call.steps > previous.steps and not (is_wait(previous.name) or is_wait(call.name)):

@@ -33,6 +33,7 @@ class CallRecord:
     - ``stack``: its site, with the lines of all helpers in between.
     - ``client``, ``function``: the number of the client that made it or 0, and its function.
     - ``is_background``: that is a background function.
+    - ``is_of_fixture``: a fixture made it, or a fixture's thread.
     - ``contents``: a client's transaction or patch, which takes the place of the arguments.
     - ``endpoint``: the member of etcd that the caller has chosen, or None.
     - ``answered``: if others ran before it had its result, the number of records and the second.
@@ -53,6 +54,7 @@ class CallRecord:
     client: int = 0
     function: str = ""
     is_background: bool = False
+    is_of_fixture: bool = False
     contents: str = ""
     endpoint: int | None = None
     answered: tuple[int, float] | None = None

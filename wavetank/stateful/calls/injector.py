@@ -29,6 +29,7 @@ from wavetank.stateful.calls.call_records import CallRecord
 from wavetank.stateful.calls.concurrency.origins import Origin
 from wavetank.stateful.calls.late_writes import HeldWrite
 from wavetank.stateful.calls.rule_places import PlaceList, early_repairs
+from wavetank.stateful.calls.stages import Stage
 from wavetank.stateful.options.rule_options import RuleOptions
 from wavetank.stateful.user_code.call_sites import describe_injection, site_of
 
@@ -62,6 +63,17 @@ class Injector:
         self.place_list: PlaceList | None = None
         self.held_write: HeldWrite | None = None
 
+    @property
+    def is_idle(self) -> bool:
+        """Whether fixtures are being set up or torn down. Tasks then keep their usual order."""
+        return self._rule_run.stage is Stage.FIXTURES
+
+    @property
+    def _call(self) -> PresentCall | None:
+        """The present call, unless it is a fixture's."""
+        call = self._rule_run.call
+        return None if call is None or call.record.is_of_fixture else call
+
     # Faults, delays and kills.
 
     @property
@@ -77,6 +89,8 @@ class Injector:
     def visit(self, place: Place) -> Action | None:
         """Return the next action of a place, or kill the rule, or list what is possible there."""
         __tracebackhide__ = True
+        if (call := self._call) is None:
+            return None
         run = self._execution.run
         if place.when is not When.AFTER and (step := next(self._repair_steps, None)) is not None:
             return step
@@ -96,16 +110,16 @@ class Injector:
                 self.record(each)
                 return each.event
         if self.place_list is not None:
-            assert self._rule_run.call is not None
-            position = self._rule_run.call.position
             kills_client = self._may_kill and self._rule_run.client_restart is not None
             self.place_list.note(
-                place, position, may_kill=self._may_kill, kills_client=kills_client
+                place, call.position, may_kill=self._may_kill, kills_client=kills_client
             )
         return None
 
     def delay_before(self, call: PresentCall) -> int:
         """Return the seconds that are planned to pass before a call."""
+        if call.record.is_of_fixture:
+            return 0
         seconds = self._seconds_between_calls
         for each in tuple(self._pending):
             if each.event in DELAY_EVENTS and each.place == call.place(
@@ -120,7 +134,7 @@ class Injector:
     def before_time_passes(self, seconds: int) -> Action | int:
         """Return the fault that is planned for now, or else the seconds that may pass."""
         __tracebackhide__ = True
-        call = self._rule_run.call
+        call = self._call
         if call is None or self._execution.running != self._running:
             return seconds
         waited = self._execution.time.clock - call.clock
@@ -150,7 +164,8 @@ class Injector:
     @property
     def _may_kill(self) -> bool:
         restarts = self._options.restart_after, self._rule_run.client_restart
-        return restarts != (None, None) and not self.has_killed
+        is_in_function = self._rule_run.stage is Stage.FUNCTION
+        return restarts != (None, None) and is_in_function and not self.has_killed
 
     def _early_repairs(self) -> list[Action]:
         return early_repairs(self._execution, self._options, self._log.injected)
@@ -170,16 +185,16 @@ class Injector:
     def may_lose(self) -> bool:
         """Whether the present call may lose its request, its reply or its watch."""
         has_lost = any(map(self._has_happened, LOSS_EVENTS))
-        return self._options.lost_replies and self._rule_run.call is not None and not has_lost
+        return self._options.lost_replies and self._call is not None and not has_lost
 
     def offer(self, event: Interruption, when: When, second: int = 0, pause: float = 0) -> None:
         """Let the search try an event in the present call. The numbers are those of its place."""
-        if self.place_list is not None and (call := self._rule_run.call) is not None:
+        if self.place_list is not None and (call := self._call) is not None:
             self.place_list.offer(event, call.place(when), second, pause)
 
     def inject(self, event: Interruption, when: When) -> Place | None:
         """If an event is planned for the present call, record it, and return its place."""
-        call = self._rule_run.call
+        call = self._call
         if call is None or (planned := self.planned(call.place(when), event)) is None:
             return None
         self.record(planned)
@@ -195,7 +210,7 @@ class Injector:
     def arriving_write(self, place: Place, call: CallRecord) -> HeldWrite | None:
         """Release the held write if its arrival is planned here, or else list that it could be."""
         held = self.held_write
-        if held is None or self._execution.time.now > held.deadline:
+        if held is None or call.is_of_fixture or self._execution.time.now > held.deadline:
             return None
         arrival = Injection(place, Interruption.LATE_WRITE)
         if arrival in self._pending:

@@ -20,6 +20,7 @@ if TYPE_CHECKING:
 class RuleLog:
     """What has happened inside one call of a rule.
 
+    - ``file``: that of a test function, whose first call may be a fixture's.
     - ``calls``: the names of the calls that it made, in order.
     - ``injected``: the injections that took place.
     - ``failed_call``: the last call of a procedure that returned an error, as a sentence.
@@ -41,6 +42,7 @@ class RuleLog:
     - ``library_work``: an estimate of its libraries' and servers' work, in a cluster's small steps.
     """
 
+    file: str = ""
     calls: list[str] = field(factory=list)
     injected: list[InjectionRecord] = field(factory=list)
     failed_call: str = ""

@@ -42,6 +42,7 @@ from wavetank.stateful.calls.processes.killed_code import Halting
 from wavetank.stateful.calls.processes.procedure import ProcedureProcess
 from wavetank.stateful.calls.rule_errors import RuleErrors
 from wavetank.stateful.calls.rule_log import RuleLog
+from wavetank.stateful.calls.stages import Stage
 from wavetank.stateful.calls.unwinding import (
     INTERRUPTS,
     Stopper,
@@ -99,7 +100,7 @@ class RuleRun:
 
     ``began`` is the clock when it was called, and ``call`` is the call that it is making.
     A procedure has a ``process``. ``halting`` surrounds each function through which the exception
-    of a kill could reach its code.
+    of a kill could reach its code. ``stage`` changes only in the run of a test function.
     """
 
     def __init__(
@@ -117,6 +118,8 @@ class RuleRun:
         self._options = options
         self._running = execution.running
         self.began: int = execution.time.clock
+        self.stage = Stage.FUNCTION
+        self._stage_began = self.began
         self._first_step = len(execution.run.actions)
         self.call: PresentCall | None = None
         self._calls_by_name: Counter[str] = Counter()
@@ -152,13 +155,14 @@ class RuleRun:
                 patches.enter_context(slice_limits)
                 if is_procedure:
                     self._start_process(patches)
-                result = self._run_to_end(function, arguments)
+                result = self._run_to_end(partial(self._call_function, function), arguments)
         except BaseException as error:
             if self._errors.is_own(error):
                 self._handle_own_error(error)
             raise
         self.log.seconds = execution.time.clock - self.began
-        if is_procedure and self.name in vars(type(execution.machine)):  # else it is inherited
+        is_inherited = self.name not in vars(type(execution.machine))
+        if is_procedure and not (is_inherited or self._options.has_fixtures):
             self._note_effect()
         self.log.place_list = self.injector.place_list
         return result
@@ -181,14 +185,16 @@ class RuleRun:
         )
         note_gap(self._execution.gaps, f"procedure {self.name}", "" if has_acted else gap)
 
-    def _run_to_end[T](self, function: Callable[..., T], arguments: dict[str, Any]) -> T | None:
+    def _run_to_end[T](
+        self, call: Callable[[dict[str, Any]], T | None], arguments: dict[str, Any]
+    ) -> T | None:
         __tracebackhide__ = True
         unchanged = arguments
         if self.injector.plans_kill:  # a Bundle's values outlive the process, as attributes do
             unchanged = copy_containers(arguments, self._execution.arguments.bundles.results())
         try:
             with self.stopper.forced_exit:
-                result = self._call_function(function, arguments)
+                result = call(arguments)
             if not self.is_stopped:  # it may have caught the exception
                 self.check_deadline()
                 return result
@@ -200,7 +206,7 @@ class RuleRun:
         if (error := unwind.error) is not None:
             raise error.with_traceback(error.__traceback__ or unwind.origin or unwind.__traceback__)
         self._wait_for_restart()
-        return self._run_to_end(function, unchanged)
+        return self._run_to_end(call, unchanged)
 
     def warn_of_handler(self, unwind: Unwind) -> None:
         """Warn if only force could end the code."""
@@ -217,7 +223,7 @@ class RuleRun:
         try:
             if self.process is None:
                 return function(**arguments)
-            will_be_killed = self.injector.plans_kill and self._options.restart_after is not None
+            will_be_killed = self._will_be_killed and not self._options.has_fixtures
             return self.process.call(partial(function, **arguments), will_be_killed=will_be_killed)
         except SystemExit as request:
             if not self._options.is_procedure:
@@ -229,12 +235,75 @@ class RuleRun:
                 raise failure_of_exit(request, is_plain_test=is_plain) from None
             return None
 
+    @property
+    def _will_be_killed(self) -> bool:
+        return self.injector.plans_kill and self._options.restart_after is not None
+
     def _wait_for_restart(self) -> None:
-        execution = self._execution
         if seconds := self._options.restart_after:
             with self._in_call(self.new_record(RESTART_CALL, ())) as call:
-                execution.time.take_fair_steps(execution.time.timing.run_for(seconds))
+                self._pass_time(seconds)
                 call.record.result = ""
+
+    def _pass_time(self, seconds: int) -> None:
+        """Take the steps of a wait that the user's code has not asked for."""
+        __tracebackhide__ = True
+        time = self._execution.time
+        if self._options.has_fixtures and self.clients and self.clients.has_threads:
+            time.run_for(seconds)
+        else:
+            time.take_fair_steps(time.timing.run_for(seconds))
+
+    # The stages of a test function.
+
+    def enter(self, stage: Stage) -> None:
+        """Begin a stage."""
+        self.stage = stage
+        self._stage_began = self._execution.time.clock
+        if self.clients is not None:
+            self.clients.procedure.serves_fixture = stage is not Stage.FUNCTION
+
+    def run_function(self, function: Callable[..., object], arguments: dict[str, Any]) -> None:
+        """Call a test function, and again after a kill, which its fixtures survive."""
+        __tracebackhide__ = True
+        process = self.process
+        assert process is not None
+
+        def call(values: dict[str, Any]) -> None:
+            __tracebackhide__ = True
+            try:
+                process.call_part(partial(function, **values), will_be_killed=self._will_be_killed)
+            except SystemExit as request:
+                if request.code not in (None, 0):
+                    raise failure_of_exit(request, is_plain_test=False) from None
+
+        self.enter(Stage.FUNCTION)
+        self._run_to_end(call, arguments)
+
+    def check_claims(self) -> None:
+        """Check the claims, of which one is new. No handler can catch a violation."""
+        __tracebackhide__ = True
+        try:
+            if not self._execution.checks.is_paused:
+                self._execution.check_external_steps()
+        except Exception as error:
+            self.stop(error)
+
+    @contextmanager
+    def unrecorded(self) -> Iterator[None]:
+        """Answer the block's calls although the run has ended, and leave its record as it is."""
+        __tracebackhide__ = True
+        log = self.log
+        self.log = RuleLog()
+        try:
+            with self.stopper.accepting_calls(), self._execution.on_copy(self._running):
+                yield
+        finally:
+            self.log = log
+            assert self.runtime is not None
+            self.runtime.hidden_failure()
+
+    # Kills.
 
     @property
     def client_restart(self) -> float | None:
@@ -376,7 +445,7 @@ class RuleRun:
     @property
     def has_deadline(self) -> bool:
         """Whether ``within`` ends it if it never finishes."""
-        return self._options.within is not None
+        return self._options.within is not None and self.stage is Stage.FUNCTION
 
     @property
     def has_time_left(self) -> bool:
@@ -515,7 +584,7 @@ class RuleRun:
             return
         execution = self._execution
         self.call = None
-        execution.time.take_fair_steps(execution.time.timing.run_for(seconds))
+        self._pass_time(seconds)
         self.call = call._replace(clock=execution.time.clock, steps=len(execution.run.actions))
         call.record.note_start(self.second, self.call.steps)
 
@@ -526,7 +595,10 @@ class RuleRun:
 
     def new_record(self, name: str, site: CallSite) -> CallRecord:
         """Return the record of a call that begins now."""
-        return CallRecord(name, site, self.second, len(self._execution.run.actions))
+        task = self.clients and self.clients.running
+        is_of_fixture = self.stage is Stage.FIXTURES or bool(task and task.serves_fixture)
+        steps = len(self._execution.run.actions)
+        return CallRecord(name, site, self.second, steps, is_of_fixture=is_of_fixture)
 
     def _place_before(self, record: CallRecord) -> Place:
         """Return the first place of a call that is about to be made."""
@@ -632,9 +704,9 @@ class RuleRun:
         """End a procedure that has taken longer than ``within``."""
         __tracebackhide__ = True
         absent = self.log.clients.absent_seconds if self.log.clients else 0
-        seconds = self._execution.time.clock - self.began - ceil(absent)
+        seconds = self._execution.time.clock - self._stage_began - ceil(absent)
         limit = self._options.within
-        if limit is not None and seconds > limit:
+        if limit is not None and self.has_deadline and seconds > limit:
             self.stop(AssertionError(f"it takes {seconds:,} s or more, and within={limit}"))
 
     def _check_progress(self, name: CallName, site: CallSite) -> None:

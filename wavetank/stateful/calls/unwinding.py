@@ -101,11 +101,18 @@ class Stopper:
     @contextmanager
     def refusing_calls(self) -> Iterator[Unwind]:
         """Refuse each call and wait in the block."""
+        with self.accepting_calls():
+            self._unwind = Unwind(None, self.runner)
+            yield self._unwind
+
+    @contextmanager
+    def accepting_calls(self) -> Iterator[None]:
+        """Run the block as if the rule had not been stopped."""
         outer = self._unwind, self.forced_exit
-        self._unwind = Unwind(None, self.runner)
+        self._unwind = None
         try:
             with ExitStack() as self.forced_exit:
-                yield self._unwind
+                yield
         finally:
             self._unwind, self.forced_exit = outer
 

@@ -75,6 +75,11 @@ class Claim:
         if not self.is_used:
             warnings.warn(f"{self} {_ADVICE}", RuntimeWarning, stacklevel=2)
 
+    @property
+    def kind(self) -> str:
+        """The name of its invariant, unless the user gives it one."""
+        return repr(self).partition("(")[0]
+
     def mark_used(self) -> None:
         """Record that the claim is checked, or that its misuse has been reported."""
         self.is_used = True

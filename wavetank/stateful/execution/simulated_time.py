@@ -272,7 +272,8 @@ class SimulatedTime:
 
         return step
 
-    def _last_open_deadline(self) -> int:
+    def last_open_deadline(self) -> int:
+        """Return the time by which every invariant that is false now is decided."""
         run = self._execution.run
         own = self._execution.own_invariants.last_deadline()
         return max(own, run.checker.last_deadline(run.readings))
@@ -280,6 +281,6 @@ class SimulatedTime:
     def play_out(self) -> None:
         """Take fair steps until the faults have had their effects, and deadlines are decided."""
         if self._schedule is not None:
-            self.take_fair_steps(self._schedule.play_out(self._last_open_deadline))
+            self.take_fair_steps(self._schedule.play_out(self.last_open_deadline))
         elif self.raft_schedule is not None:
             self.take_fair_steps(self.raft_schedule.run_for(RAFT_PLAY_OUT_SECONDS))

@@ -16,10 +16,14 @@ ATOMIC_ATTRIBUTE = "wavetank_atomic"
 
 @frozen
 class RuleOptions:
-    """The options of one rule. The last three are the arguments of ``@procedure``."""
+    """The options of one rule. The last three are the arguments of ``@procedure``.
+
+    One that ``has_fixtures`` stands for a test function, and goes through each ``Stage``.
+    """
 
     is_atomic: bool = False
     is_procedure: bool = False
+    has_fixtures: bool = False
     restart_after: int | None = None
     lost_replies: bool = False
     within: int | None = None

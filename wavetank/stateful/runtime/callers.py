@@ -13,7 +13,13 @@ from wavetank.stateful.user_code.call_sites import is_users_file
 
 _FRAMEWORKS = frozenset(("wavetank", "hypothesis", "_pytest", "pluggy", "bdb", "_pydevd_bundle"))
 
-_GO_BETWEENS = ("wavetank.core.interception.", "_pytest.raises")
+_GO_BETWEENS = (
+    "wavetank.core.interception.",
+    "_pytest.raises",
+    "_pytest.fixtures",
+    "_pytest.python",
+    "pluggy.",
+)
 """These modules act for their callers."""
 
 

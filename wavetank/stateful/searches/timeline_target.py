@@ -97,7 +97,7 @@ def checks_only_procedures(execution: Execution[Any]) -> bool:
         return False
     if setup.claims is None or setup.claims.invariants:  # None: the built-in ones are the test
         return False
-    has_claims = own.invariants or any(instance_claims(execution.machine))
+    has_claims = (own.invariants and not own.is_function) or any(instance_claims(execution.machine))
     return not (has_claims or searches_model_too(setup) or judges_every_end(execution))
 
 
@@ -116,7 +116,8 @@ class MachineTimelineTarget(TimelineTarget):
         self._spans_before_last_call = 0
         self.skipped_actions = 0
         self._claims = execution.setup.claims
-        self.rules = disturbance_rules(execution.setup.start)
+        is_function = execution.definitions.is_function  # its one call is the whole run
+        self.rules = () if is_function else disturbance_rules(execution.setup.start)
         self.schedule = execution.time.schedule
         execution.step_cache = known
         self.checks_only_calls = checks_only_procedures(execution)

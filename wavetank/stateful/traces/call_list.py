@@ -60,7 +60,7 @@ def describe_calls(
             continue
         if log.clients is not None and arguments.get(name):
             name += f"({describe_arguments(arguments[name])})"
-        file = log.records[0].site[0].file
+        file = log.file or log.records[0].site[0].file
         title = hide_in_message(f"{name} in {Path(file).name}")
         rows = _brief_rows(calls) if log.clients is None else _brief_rows_of_race(calls)
         brief = _format_rows(rows, calls, file)

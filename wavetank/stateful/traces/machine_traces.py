@@ -31,6 +31,7 @@ from wavetank.core.traces.secrets import redact_requests
 from wavetank.core.traces.trace import (
     CAUSE_TITLE,
     CIRCUMSTANCES_TITLE,
+    FUNCTION_DRIVER,
     OUTAGE_TITLE,
     LostMessage,
     MachineRecord,
@@ -197,6 +198,7 @@ def _build_trace(
 ) -> Trace:
     """``observed`` is a run that fails in the same way, with the queries of the failed check."""
     run, file = failure.run, source_file(failure.machine)
+    is_function = definitions_of(failure.machine).is_function
     reuse_warm_up(run)
     if failure.is_built_in:
         needed = extensions_needed_by(run.model.name, run.findings[0].invariant, run.actions)
@@ -221,7 +223,7 @@ def _build_trace(
         assumptions=failure.start.words() if isinstance(failure.start, Assumptions) else (),
         test=test,
         needs=tuple(observed[1].needs().items()) if observed else (),
-        needs_test="constructs the machine" if failure.factory else "",
+        needs_test=_why_test_is_needed(failure),
         has_clients=any(log.clients for _, log in failure.procedures),
     )
     ends_in_teardown = failure.ends and not failure.is_built_in
@@ -241,7 +243,7 @@ def _build_trace(
         if run.recovery is None or not failure.is_built_in
         else run.recovery.verdict,
         digests=() if is_long else sampled_digests(run.model, run.config, actions),
-        driver="Hypothesis machine",
+        driver=FUNCTION_DRIVER if is_function else "Hypothesis machine",
         made_by=describe_provenance(needed) | _claim_entry(failure),
         machine=record,
         objects_read=observed[1].names() if observed else (),
@@ -254,6 +256,12 @@ def _build_trace(
     return with_section(
         trace, ACCEPT_TITLE, map(detail, describe_how_to_accept(failure.options, entries))
     )
+
+
+def _why_test_is_needed(failure: MachineFailure) -> str:
+    if definitions_of(failure.machine).is_function:
+        return "takes tank"
+    return "constructs the machine" if failure.factory else ""
 
 
 def _with_cause_of(

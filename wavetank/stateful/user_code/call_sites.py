@@ -24,6 +24,9 @@ _WAITS = ("run_for(", "run_until(", "converge(", "wait(", "hosts.wait_until_", "
 STATE_READ = "self.state"
 """Stands for a call where a client reads the state."""
 
+AFTER_FUNCTION = "wait(after the function)"
+"""Stands for a call where the cluster plays on, until the claims of a test function are decided."""
+
 
 class CallName(str):
     """The name of a call, with its ``targets``: all text arguments, also those that it omits."""
@@ -101,6 +104,8 @@ def describe_injection(
     event = injection.describe_event(victim=victim)
     if place.call == RESTART_CALL:
         return f"{event} while the procedure is down"
+    if place.call == AFTER_FUNCTION:
+        return f"{event} {place.second:,} s after the function has returned"
     line = f"line {site[0].number}"
     if injection.event is Interruption.LOST_REQUEST:
         where = f"when {line} calls {place.call}, which fails without an effect"

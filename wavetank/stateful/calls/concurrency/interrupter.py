@@ -52,7 +52,7 @@ class Interrupter:
     def choose_turn(self, candidates: list[Task]) -> Task:
         """Return the task whose turn is planned. Or else return the first, and list the others."""
         first = min(candidates, key=lambda each: each.is_overtaken)
-        if len(candidates) == 1:
+        if len(candidates) == 1 or self._injector.is_idle:
             return first
         choice = Choice(self._log.count_choice(), first.name, self._rivals(first, candidates))
         for task in candidates:
@@ -126,6 +126,8 @@ class Interrupter:
         if task.is_ending:
             return
         self._runtime.raise_if_swallowed()
+        if self._injector.is_idle:
+            return
         self._scheduler.pauses.note_point((task.principal.name, call.stack, when))
         place = self.place_of(call, when)
         planned = self._injector.planned(place, Interruption.SWITCH, Interruption.PAUSE)
@@ -156,6 +158,8 @@ class Interrupter:
         longest = self._scheduler.options.cut_off
         task = self._scheduler.present
         if not (longest and task.client) or self._log.cut_offs or task.is_ending:
+            return
+        if self._injector.is_idle:
             return
         planned = self._injector.planned(place, Interruption.CUT_OFF)
         if planned is None:

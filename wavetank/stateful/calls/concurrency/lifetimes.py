@@ -158,6 +158,10 @@ class Lifetimes:
         """End the tasks of all clients."""
         self._abandon(lambda: (e for e in self._queue if e.client and not e.is_shared), are_killed)
 
+    def kill_function(self) -> None:
+        """End the tasks of a test function, and leave those of its fixtures."""
+        self._abandon(lambda: (each for each in self._queue if not each.outlives_function), True)
+
     def abandon_all(self, *, are_killed: bool) -> None:
         """End all tasks."""
         self._queue += self._dormant

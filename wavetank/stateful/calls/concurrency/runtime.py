@@ -384,6 +384,11 @@ class Runtime(ExitStack):
         """Whether the procedure has started a thread, or a task of asyncio."""
         return bool(self._thread_count or self._coroutines)
 
+    def idle_loops(self) -> list[asyncio.AbstractEventLoop]:
+        """Return the event loops that nothing runs, although they have unfinished tasks."""
+        loops = dict.fromkeys(each.get_loop() for each in self._coroutines if not each.done())
+        return [each for each in loops if not (each.is_running() or each.is_closed())]
+
     def end_process(self) -> None:
         """Let go of the connections, pools and loops of a procedure whose tasks have ended."""
         self._locks.release_all(lambda lock, holder: self.processes.is_modules_lock(lock))

@@ -46,6 +46,7 @@ from wavetank.stateful.calls.processes.identity import set_host_variable
 from wavetank.stateful.calls.processes.processes import Process
 from wavetank.stateful.calls.processes.signal_handling import ends_process, handle_signals
 from wavetank.stateful.calls.processes.signals import name_of, ring_alarm
+from wavetank.stateful.calls.stages import Stage
 from wavetank.stateful.calls.unwinding import Unwind
 from wavetank.stateful.user_code.call_sites import SourceLine
 
@@ -113,6 +114,7 @@ class Scheduler:
         self.procedure = Task(kind, kind.value, 0, lambda: None, Origin(line, line, ""))
         self.procedure.stand_for_caller(runner)
         self.procedure.process = self._processes.procedure
+        self.procedure.serves_fixture = rule_run.stage is not Stage.FUNCTION
         self._queue: list[Task] = []
         self.lifetimes = Lifetimes(self, self._queue, runtime)
         self._waits_without_call = 0
@@ -441,6 +443,7 @@ class Scheduler:
         if kind is TaskKind.THREAD or any(self._queue[n - 1].wait is None for n in own):
             self._show_log()
         task = Task(kind, name, parent.client, function, parent.origin, thread)
+        task.serves_fixture = task.is_of_fixture = parent.serves_fixture
         self._queue.insert(max(own, default=0), task)
         return task
 

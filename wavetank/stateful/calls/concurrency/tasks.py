@@ -80,6 +80,8 @@ class Task:
     - ``process``: the process whose main thread it is, if any. It handles that one's signals.
     - ``on_exit``, ``on_halt``: called when its function has returned, and when it halts.
     - ``is_shared``: it is a thread that has worked for several clients.
+    - ``serves_fixture``: it works for a fixture at present, so nothing is injected at its calls.
+    - ``is_of_fixture``: a fixture has started it.
     """
 
     def __init__(
@@ -109,6 +111,8 @@ class Task:
         self.on_exit: Callable[[], object] = lambda: None
         self.on_halt: Callable[[], object] = lambda: None
         self.is_shared = False
+        self.serves_fixture = False
+        self.is_of_fixture = False
         self._function = function
         self.runner = sys._getframe()
         self._unwind: Unwind | None = None
@@ -189,6 +193,12 @@ class Task:
         return self.kind is TaskKind.THREAD and not (frame and users_frames(self.frames(frame)))
 
     @property
+    def outlives_function(self) -> bool:
+        """Whether it goes on when a test function is killed. A fixture's pool has idle threads."""
+        is_idle = self.wait is not None and self.wait.is_local and self.is_librarys_thread
+        return self.serves_fixture or (self.is_of_fixture and is_idle)
+
+    @property
     def serves_all(self) -> bool:
         """Whether it is a shared thread in an event loop, which no client's pause holds up."""
         return self.is_shared and self.thread is not None and self.thread.loop is not None
@@ -197,12 +207,14 @@ class Task:
         """Make a connection's next calls those of another task."""
         self.sender = sender
         self.client = sender.client
+        self.serves_fixture = sender.serves_fixture
         self.origin = origin
 
     def work_for(self, waker: Task) -> None:
         """Make a library's thread a part of the client that has woken it."""
         self.is_shared |= self.client != waker.client
         self.client = waker.client
+        self.serves_fixture = waker.serves_fixture
         if not waker.has_ended:
             self.origin = waker.origin_at(waker._greenlet.gr_frame or sys._getframe())
 

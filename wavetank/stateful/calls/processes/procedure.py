@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import ExitStack, contextmanager
 from contextvars import copy_context
 from functools import partial
+from types import FrameType
 from typing import TYPE_CHECKING, Any
 
 from wavetank.stateful.calls.concurrency.finalizers import finalize_young_objects
@@ -63,7 +64,7 @@ class ProcedureProcess:
         """Patch the standard library, and start the servers."""
         patches.enter_context(self.runtime)
         self._execution.machine._wavetank_start_servers(self.runtime)
-        patches.callback(self._unwind_killed_code)
+        patches.callback(self._end_killed_code)
 
     def begin_scheduling(self) -> Scheduler:
         """Return the scheduler. It begins at its first use, and never too late."""
@@ -99,6 +100,47 @@ class ProcedureProcess:
                 result = self.killed_code.call_haltable(partial(self._main, function))
             self._stopper.raise_if_stopped()
             return result
+
+    def call_part(self, function: Callable[[], object], *, will_be_killed: bool) -> None:
+        """Call a test function between its fixtures. A kill ends only what that has begun."""
+        __tracebackhide__ = True
+        outer = self._stopper.runner
+        try:
+            if will_be_killed:
+                self._call_killable_part(function)
+            else:
+                self._run_part(function)
+        finally:
+            self._run_from(outer)
+            hidden = self.runtime.hidden_failure()
+            if hidden is not None and not isinstance(sys.exception(), INTERRUPTS):
+                self._stopper.stop(hidden)
+
+    def _call_killable_part(self, function: Callable[[], object]) -> None:
+        __tracebackhide__ = True
+        machine = self._execution.machine
+        surviving = partial(sharing_of_test, self._processes.modules, machine, (), None)
+        with self._processes.killable_part(surviving) as undo:
+            with self._execution.kubectl.for_other_client():
+                self.killed_code.call_haltable(partial(self._run_part, function))
+            if self.is_killed:
+                if self.clients is not None:
+                    self.clients.lifetimes.kill_function()
+                self.runtime.release_locks_of(self._rule_run)
+                undo()
+                self.is_killed = False
+        self._stopper.raise_if_stopped()
+
+    def _run_part(self, function: Callable[[], object]) -> None:
+        __tracebackhide__ = True
+        self._run_from(sys._getframe())
+        function()
+
+    def _run_from(self, runner: FrameType) -> None:
+        """Record that the procedure's code now runs below this frame, on the caller's greenlet."""
+        self._stopper.begin(runner)
+        if self.clients is not None:
+            self.clients.procedure.stand_for_caller(runner)
 
     def _main[T](self, function: Callable[[], T]) -> T:
         __tracebackhide__ = True
@@ -177,13 +219,19 @@ class ProcedureProcess:
         elif task and task.kind is not TaskKind.CONNECTION and (task.is_killed or self.is_killed):
             task.halt()
 
-    def _unwind_killed_code(self) -> None:
-        """Let it end at last. Undo what its ``finally`` blocks store, and refuse their calls."""
+    def _end_killed_code(self) -> None:
         if not self.killed_code.halted:
             return
         with warnings.catch_warnings(action="ignore"), ExitStack() as stack:
             stack.callback(self._run_finalizers, has_garbage=True)
             stack.callback(self.runtime.end_process)
+            self.unwind_killed_code()
+
+    def unwind_killed_code(self) -> None:
+        """Let it end at last. Undo what its ``finally`` blocks store, and refuse their calls."""
+        if not self.killed_code.halted:
+            return
+        with warnings.catch_warnings(action="ignore"), ExitStack() as stack:
             stack.callback(restore_point(self._execution.machine))
             stack.enter_context(self._processes.without_effect())
             stack.enter_context(self._execution.kubectl.for_other_client())

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import linecache
 import os
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Container, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from math import inf
 from random import Random
 from typing import Any
 
-from attrs import define, field
+from attrs import define, evolve, field
 
 from wavetank.core.interception.randomness import Randomness
 from wavetank.core.modules.imported_files import file_of_module
@@ -61,9 +61,20 @@ class Process:
         """Record that it has ended, and free its resources."""
         self.is_alive = False
         self.alarm = (inf, 0)
-        while self.resources:
+        self._free_resources(())
+
+    def go_back_to(self, earlier: Process) -> None:
+        """Give up what it has installed and opened since it was like this."""
+        self.handlers = earlier.handlers
+        self.exit_handlers = earlier.exit_handlers
+        self.alarm = earlier.alarm
+        self.signals.clear()
+        self._free_resources(earlier.resources)
+
+    def _free_resources(self, kept: Container[object]) -> None:
+        for key in [each for each in reversed(self.resources) if each not in kept]:
             with suppress(Exception):
-                self.resources.popitem()[1]()
+                self.resources.pop(key)()
 
 
 class Processes:
@@ -107,14 +118,40 @@ class Processes:
         self.join()
         self.procedure.end()
         if is_killed or self.procedure.has_run_exit_handler:
-            self.modules.look(Look.THOROUGH)
-            self._ended_modules.append(ended := self.modules.save())
-            self.modules.restore(self._start)
-            self.modules.release(ended)
+            self._undo_changes(self._start)
         elif has_had_tasks:
             self.modules.look()
             self.stale_variables += forget_tasks(self.modules, self._start)
         self.modules.release(self._start)
+
+    def _undo_changes(self, start: Savepoint) -> None:
+        self.modules.look(Look.THOROUGH)
+        self._ended_modules.append(ended := self.modules.save())
+        self.modules.restore(start)
+        self.modules.release(ended)
+
+    @contextmanager
+    def killable_part(self, surviving: Callable[[], Sharing]) -> Iterator[Callable[[], None]]:
+        """Yield what undoes the block's changes to the procedure's process, as a kill would."""
+        process = self.procedure
+        before = evolve(
+            process,
+            handlers=dict(process.handlers),
+            exit_handlers=list(process.exit_handlers),
+            resources=dict(process.resources),
+        )
+        self.modules.look(Look.THOROUGH)
+        start = self.modules.save(surviving())
+
+        def undo() -> None:
+            self.join()
+            process.go_back_to(before)
+            self._undo_changes(start)
+
+        try:
+            yield undo
+        finally:
+            self.modules.release(start)
 
     @contextmanager
     def without_effect(self) -> Iterator[None]:

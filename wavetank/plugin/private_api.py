@@ -1,0 +1,96 @@
+"""Every use of pytest's private names by the plugin.
+
+``make test-lowest`` and ``make test-newest`` test them on the oldest and the newest pytest.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager, suppress
+from typing import Any
+
+import pytest
+
+
+def skip_assertion_rewriting(config: pytest.Config, package: str) -> None:
+    """Keep pytest from rewriting the assertions of a plugin's whole package."""
+    hook = getattr(config.pluginmanager, "rewrite_hook", None)
+    getattr(hook, "_must_rewrite", set()).discard(package)
+
+
+def unknown_settings(config: pytest.Config) -> list[str]:
+    """Return those in the configuration file that no plugin has declared."""
+    return sorted(config._get_unknown_ini_keys())
+
+
+def has_applicable_xfail_mark(item: pytest.Item) -> bool:
+    """Return whether a test has one whose condition is true. pytest reports an invalid one."""
+    with suppress(ImportError, pytest.fail.Exception):
+        from _pytest.skipping import evaluate_xfail_marks
+
+        return evaluate_xfail_marks(item) is not None
+    return False
+
+
+# Fixtures.
+
+
+def fixture_definitions(item: pytest.Item) -> dict[str, Sequence[pytest.FixtureDef[Any]]]:
+    """Return those of each fixture that a test needs. The last one overrides the others."""
+    info = getattr(item, "_fixtureinfo", None)
+    return {} if info is None else dict(info.name2fixturedefs)
+
+
+def fixture_arguments(item: pytest.Function) -> dict[str, object]:
+    """Return the values of the fixtures and parameters that a test's function takes."""
+    return {name: item.funcargs[name] for name in item._fixtureinfo.argnames}
+
+
+def set_up_fixture(item: pytest.Function, name: str) -> object:
+    """Return the value of one of a test's fixtures."""
+    return item._request.getfixturevalue(name)
+
+
+def forget_fixtures(item: pytest.Function) -> None:
+    """Let a test ask for its fixtures again. A method also gets a new ``self``."""
+    vars(item).pop("_instance", None)
+    item._obj = None
+    item._initrequest()
+
+
+def set_up_again(item: pytest.Function) -> None:
+    """Tear a test's function-scoped fixtures down, and set them up again."""
+    fixtures = item.session._setupstate
+    with suppress(Exception):  # they may clean up what the test has not created yet
+        fixtures.teardown_exact(item.parent)  # type: ignore[arg-type]
+    vars(item).pop("_excinfo", None)  # a test of unittest records its errors there
+    item._initrequest()
+    fixtures.setup(item)
+
+
+def note_aborted_set_up(
+    fixture: pytest.FixtureDef[Any], request: Any, error: BaseException
+) -> None:
+    """Let pytest finish a fixture whose set-up has raised what it does not expect from one."""
+    if fixture.cached_result is None:
+        failure = (error, None) if pytest.version_tuple >= (8, 3) else error
+        cached: Any = None, fixture.cache_key(request), failure
+        fixture.cached_result = cached
+
+
+@contextmanager
+def own_finalizers(
+    item: pytest.Item, add: Callable[[Callable[[], object]], object]
+) -> Iterator[None]:
+    """Pass the finalizers of a test's fixtures to ``add``, and not to pytest's teardown.
+
+    ``tmp_path`` deletes an entry of the stash that only the test's report creates, so that is kept.
+    """
+    stash = item.stash._storage
+    before = dict(stash)
+    vars(item)["addfinalizer"] = add
+    try:
+        yield
+    finally:
+        del vars(item)["addfinalizer"]
+        stash.update(before | stash)

@@ -1,0 +1,114 @@
+"""Decides which tests are searched, and reports their mistakes. ``functions.py`` runs them."""
+
+from __future__ import annotations
+
+from collections.abc import Generator
+from typing import Any
+
+import pytest
+
+from wavetank.core.errors import BadInput
+from wavetank.plugin import private_api
+
+TANK = "tank"
+"""The name of the fixture, and of the mark."""
+
+MACHINE_KEY = pytest.StashKey[Any]()
+"""The value of ``tank``, during a run."""
+
+SET_UP_ERROR_KEY = pytest.StashKey[BaseException]()
+
+_PLUGIN = "wavetank.plugin.plugin"
+
+
+def is_searched(item: pytest.Item) -> bool:
+    """Return whether a test gets wavetank's ``tank``, and not the project's own fixture."""
+    if not isinstance(item, pytest.Function):
+        return False
+    for each in reversed(private_api.fixture_definitions(item).get(TANK, ())):
+        if each.func.__module__ == _PLUGIN:
+            return True
+        if TANK not in each.argnames:
+            break
+    return False
+
+
+def machine_of_run(request: pytest.FixtureRequest) -> Any:
+    """Return the value of ``tank``."""
+    if MACHINE_KEY not in request.node.stash:
+        pytest.fail(
+            "tank must be an argument of the test function, or of one of its fixtures",
+            pytrace=False,
+        )
+    return request.node.stash[MACHINE_KEY]
+
+
+class SearchedTests:
+    """A plugin."""
+
+    def __init__(self) -> None:
+        self._present: pytest.Item | None = None
+
+    @pytest.hookimpl(tryfirst=True)
+    def pytest_runtest_setup(self, item: pytest.Item) -> None:
+        """Take over a test that takes ``tank``. A mark that nothing would read is an error."""
+        self._present = item
+        is_marked = any(each.name == TANK for each in item.own_markers)
+        if isinstance(item, pytest.Function) and is_searched(item):
+            from wavetank.plugin.functions import take_over  # it imports the simulator
+
+            if "runtest" not in vars(item):
+                take_over(item)
+        elif is_marked and TANK not in getattr(item, "fixturenames", ()):
+            pytest.fail(
+                f"@pytest.mark.tank has no effect, because {item.name} does not take the fixture "
+                "tank; add that argument",
+                pytrace=False,
+            )
+
+    @pytest.hookimpl(wrapper=True)
+    def pytest_fixture_setup(
+        self, fixturedef: pytest.FixtureDef[Any], request: pytest.FixtureRequest
+    ) -> Generator[None, object, object]:
+        """Keep a run from creating a fixture that would outlast its clock and its threads."""
+        __tracebackhide__ = True
+        if self._present is None or MACHINE_KEY not in self._present.stash:
+            return (yield)
+        try:
+            if request.scope != "function":
+                raise BadInput(_describe_late_fixture(fixturedef.argname, request.scope))
+            return (yield)
+        except BaseException as error:
+            private_api.note_aborted_set_up(fixturedef, request, error)
+            if request.scope != "function":
+                self._present.addfinalizer(lambda: fixturedef.finish(request))  # type: ignore[arg-type]
+            raise
+
+    @pytest.hookimpl(wrapper=True)
+    def pytest_runtest_makereport(
+        self, item: pytest.Item, call: pytest.CallInfo[None]
+    ) -> Generator[None, Any, Any]:
+        """Mark the failure of a fixture's set-up, although that was a part of the call."""
+        report = yield
+        error = item.stash.get(SET_UP_ERROR_KEY, None)
+        if call.excinfo is not None and call.excinfo.value is error:
+            report.wavetank_is_error = True
+        return report
+
+    @pytest.hookimpl(tryfirst=True)
+    def pytest_report_teststatus(self, report: Any) -> tuple[str, str, str] | None:
+        """Count it as an error, as pytest does."""
+        is_error = report.failed and hasattr(report, "wavetank_is_error")
+        return ("error", "E", "ERROR") if is_error else None
+
+
+def _describe_late_fixture(name: str, scope: str) -> str:
+    if name.endswith("_scoped_runner"):  # that of pytest-asyncio
+        return (
+            f'the event loop has the scope "{scope}", but each run needs its own; '
+            'set loop_scope="function"'
+        )
+    return (
+        f'a run is the first to request the fixture {name}, which has the scope "{scope}"; make it '
+        "an argument of the test, so that it is set up before the search"
+    )

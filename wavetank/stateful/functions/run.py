@@ -1,0 +1,138 @@
+"""One run of a test function: its fixtures' set-up, the function, its claims, and the teardown.
+
+They are one procedure with one process, so that the fixtures' patches, threads and connections
+last through the function.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from inspect import unwrap
+from typing import Any
+
+from wavetank.core.errors import BadInput
+from wavetank.invariants.invariant import is_user_declared
+from wavetank.stateful.base import ModelMachine
+from wavetank.stateful.calls.failure_kinds import is_test_failure
+from wavetank.stateful.calls.rule_errors import is_violation
+from wavetank.stateful.calls.rule_run import RuleRun
+from wavetank.stateful.calls.stages import Stage
+from wavetank.stateful.calls.unwinding import INTERRUPTS, Unwind
+from wavetank.stateful.claims.claims import Claim
+from wavetank.stateful.functions.claims import KnownClaims, NewClaims
+from wavetank.stateful.functions.function import SearchedFunction
+from wavetank.stateful.functions.play_on import heal, play_on
+from wavetank.stateful.hypothesis_api.given_tests import inner_test
+from wavetank.stateful.user_code.call_sites import SourceLine
+
+
+class FunctionRun:
+    """That of a ``test`` on a new ``machine``, whose class has the ``checked`` claims."""
+
+    def __init__(
+        self,
+        test: SearchedFunction,
+        machine: ModelMachine[Any],
+        claims: KnownClaims,
+        checked: frozenset[str],
+    ) -> None:
+        self._test = test
+        self._machine = machine
+        self._execution = machine._wavetank
+        assert self._execution.rule_run is not None
+        self._rule_run: RuleRun = self._execution.rule_run
+        self._claims = claims
+        self._checked = checked
+        self._kinds = Counter[str]()
+        self._has_new_claims = False
+        code = unwrap(inner_test(test.function)).__code__
+        self._line = SourceLine(code.co_filename, code.co_firstlineno)
+
+    def add_claim(self, claim: Claim) -> None:
+        """Check a claim from now on."""
+        __tracebackhide__ = True
+        taken = set(dir(type(self._machine))) - self._checked
+        name = self._claims.name_of(claim, self._kinds, taken)
+        if name not in self._checked:
+            self._has_new_claims = True
+            return
+        self._execution.made_claims[name] = claim
+        self._rule_run.check_claims()
+
+    def run(self, arguments: dict[str, Any]) -> None:
+        """Perform it. The fixtures are torn down however it ends."""
+        __tracebackhide__ = True
+        self._rule_run.log.file = self._line.file
+        try:
+            self._run_to_verdict(arguments)
+        except BaseException as error:
+            self._clean_up()
+            if not self._has_new_claims or isinstance(error, INTERRUPTS):
+                raise
+        else:
+            self._execution.made_claims.clear()
+            self._tear_down()
+        if self._has_new_claims:
+            self._rule_run.stop(NewClaims())
+
+    def _run_to_verdict(self, arguments: dict[str, Any]) -> None:
+        __tracebackhide__ = True
+        self._set_up()
+        kinds_of_fixtures = self._kinds
+
+        def call(**values: Any) -> None:
+            __tracebackhide__ = True
+            self._kinds = kinds_of_fixtures.copy()  # after a kill, it makes its claims again
+            self._test.runs.call(values)
+
+        self._rule_run.run_function(call, arguments)
+        if self._has_new_claims:
+            raise NewClaims
+        has_claims = self._has_claims()
+        if has_claims:
+            play_on(self._execution, self._rule_run, self._line)
+        if has_claims or self._test.has_teardown:
+            heal(self._execution, self._rule_run, self._line)
+
+    def _set_up(self) -> None:
+        __tracebackhide__ = True
+        running = self._execution.running
+        self._rule_run.enter(Stage.FIXTURES)
+        try:
+            self._test.runs.set_up(self._machine)
+            self._rule_run.stopper.raise_if_stopped()
+        except BaseException as raised:
+            error = raised.error if isinstance(raised, Unwind) and raised.error else raised
+            if not is_test_failure(error) or is_violation(self._execution, running, error):
+                raise
+            origin = error.__traceback__ or raised.__traceback__
+            self._test.runs.note_set_up_error(error.with_traceback(origin))
+            self._rule_run.stop(BadInput(f"a fixture of {self._test.title} fails"))
+
+    def _has_claims(self) -> bool:
+        """Return whether any check of the user's applies after the function."""
+        execution = self._execution
+        inherited = len(execution.definitions.invariants) > len(self._checked)
+        declared = any(map(is_user_declared, execution.run.checker.invariants))
+        return bool(execution.made_claims) or inherited or declared
+
+    def _tear_down(self) -> None:
+        """The ``finally`` blocks of killed code must still find the fixtures' mocks in place."""
+        __tracebackhide__ = True
+        assert self._rule_run.process is not None
+        self._rule_run.enter(Stage.FIXTURES)
+        self._execution.stop_checking()
+        try:
+            self._rule_run.process.unwind_killed_code()
+        finally:
+            self._test.runs.tear_down()
+
+    def _clean_up(self) -> None:
+        """Tear the fixtures down after a failure. Their own errors then mean nothing."""
+        with self._rule_run.unrecorded():
+            try:
+                self._tear_down()
+            except INTERRUPTS:
+                raise
+            except BaseException:
+                pass
