@@ -22,12 +22,19 @@ import pytest
 
 from wavetank.core.errors import BadInput
 from wavetank.plugin import private_api
-from wavetank.plugin.tank_fixture import MACHINE_KEY, SET_UP_ERROR_KEY, TANK
+from wavetank.plugin.tank_fixture import (
+    LATE_FIXTURE_KEY,
+    MACHINE_KEY,
+    SET_UP_ERROR_KEY,
+    TANK,
+    LateFixture,
+)
 from wavetank.stateful.base import ModelMachine
 from wavetank.stateful.functions.function import SearchedFunction
 from wavetank.stateful.functions.machine import MARK
 from wavetank.stateful.functions.search import check_options, search
 from wavetank.stateful.hypothesis_api.given_tests import inner_test
+from wavetank.stateful.passes.statistics import pop_totals
 from wavetank.stateful.user_code.call_sites import is_users_file
 
 CALLS_USERS_FUNCTIONS = True
@@ -50,6 +57,7 @@ class _Runs:
         definitions = private_api.fixture_definitions(item)
         self._fixtures = [each for overrides in definitions.values() for each in overrides]
         self._wider = [name for name, each in definitions.items() if each[-1].scope != "function"]
+        self._late: set[str] = set()
         self._teardown = ExitStack()
         self._folder: tuple[int, Path] | None = None
         self._test: SearchedFunction
@@ -61,6 +69,9 @@ class _Runs:
         __tracebackhide__ = True
         item = self._item
         private_api.forget_fixtures(item)  # a plugin may run a failed test again
+        self._late.clear()
+        if SET_UP_ERROR_KEY in item.stash:
+            del item.stash[SET_UP_ERROR_KEY]
         values = [private_api.set_up_fixture(item, name) for name in self._wider]
         try:
             self._test = self._describe(values)
@@ -123,15 +134,36 @@ class _Runs:
     def run_test(self) -> None:
         """Search it. A fixture's exception is raised as it is."""
         __tracebackhide__ = True
+        stash = self._item.stash
+        while True:
+            try:
+                return self._work(self._test)
+            except BadInput, LateFixture:
+                if LATE_FIXTURE_KEY not in stash and SET_UP_ERROR_KEY not in stash:
+                    raise
+            if LATE_FIXTURE_KEY not in stash:
+                raise stash[SET_UP_ERROR_KEY]
+            self._set_up_late_fixture(stash[LATE_FIXTURE_KEY])
+
+    def _set_up_late_fixture(self, name: str) -> None:
+        """No argument has shown that the test needs it, as with ``getfixturevalue``."""
+        __tracebackhide__ = True
         item = self._item
-        try:
-            self._work(self._test)
-        except BadInput:
-            if SET_UP_ERROR_KEY not in item.stash:
-                raise
-        else:
-            return
-        raise item.stash[SET_UP_ERROR_KEY]
+        del item.stash[LATE_FIXTURE_KEY]
+        if name.endswith("_scoped_runner"):  # the event loop of pytest-asyncio
+            raise BadInput(
+                f"{item.name} uses an event loop that outlasts it, but each run needs its own; "
+                'set loop_scope="function" for the test and its asynchronous fixtures'
+            )
+        if name in self._late:
+            raise BadInput(
+                f"the fixture {name} overrides one with a wider scope; make that one an argument "
+                "of the test under another name, so that it is set up before the search"
+            )
+        self._late.add(name)
+        pop_totals()
+        private_api.forget_fixtures(item)
+        private_api.set_up_fixture(item, name)
 
     # One run.
 

@@ -78,6 +78,11 @@ def note_aborted_set_up(
         fixture.cached_result = cached
 
 
+def finish_fixture(fixture: pytest.FixtureDef[Any], request: Any) -> None:
+    """Make pytest forget the result of a fixture."""
+    fixture.finish(request)
+
+
 @contextmanager
 def own_finalizers(
     item: pytest.Item, add: Callable[[Callable[[], object]], object]

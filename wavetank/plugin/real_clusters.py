@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from wavetank.plugin import private_api
 from wavetank.plugin.interrupts import is_simulation_test
 
 if TYPE_CHECKING:
@@ -161,7 +162,7 @@ def _serve_first(item: Any) -> None:
     names: list[str] = getattr(item, "fixturenames", [])
     if "tank_cluster" not in names:
         return
-    definitions = item._fixtureinfo.name2fixturedefs
+    definitions = private_api.fixture_definitions(item)
     paths = item.callspec.params.get("tank_cluster", ()) if hasattr(item, "callspec") else ()
     if len(definitions.get("tank_cluster", ())) == 1 and all(Path(e).exists() for e in paths):
         own = (each for each in names if each in definitions)

@@ -7,7 +7,6 @@ from typing import Any
 
 import pytest
 
-from wavetank.core.errors import BadInput
 from wavetank.plugin import private_api
 
 TANK = "tank"
@@ -16,9 +15,16 @@ TANK = "tank"
 MACHINE_KEY = pytest.StashKey[Any]()
 """The value of ``tank``, during a run."""
 
+LATE_FIXTURE_KEY = pytest.StashKey[str]()
+"""The name of a fixture with a wider scope that a run has been the first to request."""
+
 SET_UP_ERROR_KEY = pytest.StashKey[BaseException]()
 
 _PLUGIN = "wavetank.plugin.plugin"
+
+
+class LateFixture(BaseException):
+    """Ends a search, which starts again once that fixture has been set up."""
 
 
 def is_searched(item: pytest.Item) -> bool:
@@ -76,12 +82,13 @@ class SearchedTests:
             return (yield)
         try:
             if request.scope != "function":
-                raise BadInput(_describe_late_fixture(fixturedef.argname, request.scope))
+                self._present.stash[LATE_FIXTURE_KEY] = fixturedef.argname
+                raise LateFixture
             return (yield)
         except BaseException as error:
             private_api.note_aborted_set_up(fixturedef, request, error)
             if request.scope != "function":
-                self._present.addfinalizer(lambda: fixturedef.finish(request))  # type: ignore[arg-type]
+                private_api.finish_fixture(fixturedef, request)
             raise
 
     @pytest.hookimpl(wrapper=True)
@@ -100,15 +107,3 @@ class SearchedTests:
         """Count it as an error, as pytest does."""
         is_error = report.failed and hasattr(report, "wavetank_is_error")
         return ("error", "E", "ERROR") if is_error else None
-
-
-def _describe_late_fixture(name: str, scope: str) -> str:
-    if name.endswith("_scoped_runner"):  # that of pytest-asyncio
-        return (
-            f'the event loop has the scope "{scope}", but each run needs its own; '
-            'set loop_scope="function"'
-        )
-    return (
-        f'a run is the first to request the fixture {name}, which has the scope "{scope}"; make it '
-        "an argument of the test, so that it is set up before the search"
-    )

@@ -19,7 +19,7 @@ from wavetank.stateful.conditions import holds
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.execution.ignored_results import reject_ignored_last_wait
 from wavetank.stateful.execution.recovery import converge
-from wavetank.stateful.pass_warnings import is_plain_test, note_call, warn_if_test_passes
+from wavetank.stateful.pass_warnings import note_call
 from wavetank.stateful.runtime.seconds import is_duration, rounded_up
 from wavetank.stateful.user_code.user_source import is_result_used, users_frame
 from wavetank.stateful.uses import ANY_READ, Use
@@ -134,8 +134,6 @@ def run_concurrently[T](
         stop_after = rounded_up(validate_seconds("concurrently: stop_after", stop_after))
     if restart_after is not None:
         restart_after = rounded_up(validate_seconds("concurrently: restart_after", restart_after))
-    if is_plain_test(machine):
-        warn_if_test_passes(machine, "a plain test tries only one schedule of concurrently")
     uses_results = is_result_used(users_frame())
     options = ClientOptions(limit, uses_results, longest_cut_off, stop_after, restart_after)
     return cast("list[T]", rule_run.run_clients(functions, options))

@@ -13,8 +13,6 @@ import pytest
 from wavetank.core.errors import BadInput
 from wavetank.stateful.calls.concurrency.runaways import Limit
 
-pytestmark = pytest.mark.filterwarnings("ignore:.*only one schedule")
-
 
 def sleeping_threads(machine):
     while True:

@@ -25,8 +25,6 @@ from tests.stateful.processes.machines import add_one, assert_two_were_added, re
 from wavetank.core.errors import BadInput
 from wavetank.stateful import EtcdMachine, WeakPassWarning, procedure
 
-pytestmark = pytest.mark.filterwarnings("ignore:.*only one schedule")
-
 GUARDS = {
     "lock": "import threading\nGUARD = threading.Lock()",
     "reentrant lock": "import threading\nGUARD = threading.RLock()",

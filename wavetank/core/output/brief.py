@@ -7,7 +7,7 @@ and exceptions. A line without a brief form is always printed, so a new fact is 
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 
 
 class ReportLine(str):
@@ -36,6 +36,11 @@ def detail(text: str) -> str:
 def briefly(lines: Iterable[str]) -> list[str]:
     """Return the brief form of these lines."""
     return [each for line in lines for each in getattr(line, "brief", (line,))]
+
+
+def reworded(line: str, change: Callable[[str], str]) -> str:
+    """Return a line with the same change in its full and its brief form."""
+    return with_brief(change(line), *map(change, briefly([line])))
 
 
 def as_requested(lines: Iterable[str], is_verbose: bool) -> list[str]:

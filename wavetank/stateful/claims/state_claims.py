@@ -28,7 +28,6 @@ class StateClaim(Claim):
     def __init__(self, function: Callable[[Any], object], within: int | None) -> None:
         self.function = function
         self.within = within
-        self.is_used = True
         name = str(getattr(function, "__name__", ""))
         self._name = name if name.isidentifier() else UNNAMED
         super().__init__(within)
@@ -54,8 +53,8 @@ class StateClaim(Claim):
                 f"{place}: claim: {self._name} must take one argument, the state"
             ) from None
 
-    def evaluate(self, state: object) -> None:
-        """Raise ``AssertionError`` if it is false in a state."""
+    def evaluate(self, state: object) -> bool:
+        """Raise ``AssertionError`` if it is false in a state. Return if its result is True."""
         __tracebackhide__ = True
         result = self.function(state)
         if result is False:
@@ -65,6 +64,7 @@ class StateClaim(Claim):
                 f"{self._source.position()}: claim: {self._name} returned {result!r:.60}; it must "
                 "assert, or return True or False"
             )
+        return result is True
 
     def as_invariant(self, name: str, owner: type) -> Callable[..., None]:
         """Return a method with ``@invariant``. Each run of a test function has its own closure."""
@@ -73,7 +73,8 @@ class StateClaim(Claim):
             __tracebackhide__ = True
             claim = machine._wavetank.made_claims.get(name, self)
             assert isinstance(claim, StateClaim)
-            claim.evaluate(machine.state)
+            if claim.evaluate(machine.state):
+                machine._wavetank.own_invariants.asserted.add(name)
 
         check.__name__ = name
         check.__qualname__ = f"{owner.__qualname__}.{name}"

@@ -33,6 +33,7 @@ class MachineFacts:
     - ``declared_claims``: the names of the user's ``@always`` functions and their like.
     - ``own_targets``: the coverage targets that the user has declared.
     - ``rule_options``: those of the user's rules, other than initializers.
+    - ``function``: the name of its one rule, if the class stands for a test function.
     - ``has_assertions``: whether it has rules or a ``teardown``, which may assert something.
     - ``defers_built_ins``: whether it tests an application, and so has no built-in targets.
     - ``model_checks``: which runs check the built-in invariants.
@@ -57,6 +58,7 @@ class MachineFacts:
     declared_claims: tuple[str, ...]
     own_targets: frozenset[str]
     rule_options: Mapping[str, RuleOptions]
+    function: str
     has_assertions: bool
     defers_built_ins: bool
     model_checks: ModelChecks
@@ -97,6 +99,7 @@ def facts_of(own: MachineDefinitions, options: MachineOptions, setup: MachineSet
         declared_claims=tuple(each.name for each in checks if is_user_declared(each)),
         own_targets=frozenset(each.name for each in targets if is_user_declared(each)),
         rule_options=own.rule_options,
+        function=next(iter(own.rule_options)) if own.is_function else "",
         has_assertions=own.has_assertions,
         defers_built_ins=setup.defers_built_ins,
         model_checks=setup.model_checks,

@@ -57,6 +57,8 @@ def shipped_trace_searches(test: MachineTest, _wanted: settings) -> list[Search[
 
 
 def _runs(test: MachineTest, machine: ModelMachine[Any]) -> Runs:
+    if test.definitions.is_function:  # they have steps of their own in place of its calls
+        return
     totals = test.totals
     totals.add_notes(describe_features_off(machine))
     if name := replaced_stepping_rule(test):

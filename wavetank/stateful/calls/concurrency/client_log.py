@@ -124,6 +124,8 @@ class ClientLog:
     absences: list[Absence] = field(factory=list)
     pause_limits: set[float | None] = field(factory=set)
     stuck: list[CallRecord] = field(factory=list)
+    _callers: set[Hashable] = field(factory=set)
+    _has_had_rival: bool = False
     _longest: float = 0
     _choice_count: int = 0
 
@@ -131,6 +133,16 @@ class ClientLog:
         """Return the number of a new client."""
         self.count += 1
         return self.count
+
+    def note_caller(self, caller: Hashable, *, may_switch: bool) -> None:
+        """Record that a task, or one job of a pool's thread, is about to call the cluster."""
+        self._callers.add(caller)
+        self._has_had_rival |= may_switch
+
+    @property
+    def has_race(self) -> bool:
+        """Whether several have called the cluster, and another order was possible."""
+        return len(self._callers) > 1 and self._has_had_rival
 
     def absences_by(self, event: Interruption) -> list[Absence]:
         """Return the pauses or the cut-offs."""

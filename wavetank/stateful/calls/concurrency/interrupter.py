@@ -20,7 +20,7 @@ from wavetank.stateful.calls.call_records import CallRecord
 from wavetank.stateful.calls.concurrency.client_log import Choice, ClientLog, SwitchPoint
 from wavetank.stateful.calls.concurrency.leases import live_leases
 from wavetank.stateful.calls.concurrency.tasks import Task
-from wavetank.stateful.user_code.call_sites import STATE_READ, method_of
+from wavetank.stateful.user_code.call_sites import STATE_READ, is_wait, method_of
 
 if TYPE_CHECKING:
     from wavetank.stateful.calls.concurrency.runtime import Runtime
@@ -135,6 +135,8 @@ class Interrupter:
             self._interrupt(planned, place, call)
             return
         may_switch = self._scheduler.look_for_rivals(when)
+        if when is When.BEFORE and may_pause and not is_wait(call.name):
+            self._log.note_caller((task.principal.name, task.principal.jobs), may_switch=may_switch)
         is_renewal = when is When.BEFORE and method_of(call.name) == _RENEWAL
         is_main = not task.principal.is_background
         pause = self._scheduler.pauses.longest_possible(is_renewal=is_renewal and is_main)

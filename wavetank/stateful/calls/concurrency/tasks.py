@@ -79,6 +79,7 @@ class Task:
     - ``is_killed``: it halts instead, before the user's handlers, and then ``is_halted``.
     - ``process``: the process whose main thread it is, if any. It handles that one's signals.
     - ``on_exit``, ``on_halt``: called when its function has returned, and when it halts.
+    - ``jobs``: how often another task has given it work, as it does to a thread of a pool.
     - ``is_shared``: it is a thread that has worked for several clients.
     - ``serves_fixture``: it works for a fixture at present, so nothing is injected at its calls.
     - ``is_of_fixture``: a fixture has started it.
@@ -110,6 +111,7 @@ class Task:
         self.process: Process | None = None
         self.on_exit: Callable[[], object] = lambda: None
         self.on_halt: Callable[[], object] = lambda: None
+        self.jobs = 0
         self.is_shared = False
         self.serves_fixture = False
         self.is_of_fixture = False
@@ -212,6 +214,7 @@ class Task:
 
     def work_for(self, waker: Task) -> None:
         """Make a library's thread a part of the client that has woken it."""
+        self.jobs += 1
         self.is_shared |= self.client != waker.client
         self.client = waker.client
         self.serves_fixture = waker.serves_fixture
