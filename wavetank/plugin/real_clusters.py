@@ -6,10 +6,12 @@ up before that, and tears them down afterwards.
 
 from __future__ import annotations
 
+import ast
 import os
+import re
 import sys
 from collections.abc import Generator, Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext
 from inspect import isfunction, unwrap
 from pathlib import Path
 from types import ModuleType
@@ -19,6 +21,7 @@ import pytest
 
 from wavetank.plugin import private_api
 from wavetank.plugin.interrupts import is_simulation_test
+from wavetank.plugin.tank_fixture import TANK
 
 if TYPE_CHECKING:
     from wavetank.stateful.guard.guard import Guard
@@ -48,6 +51,12 @@ class RealClusterGuard:
         """Let pytest-xdist's workers inherit the user's environment, to know what to refuse."""
         if session.config.pluginmanager.has_plugin("dsession"):
             self._default.close()
+
+    @pytest.hookimpl(wrapper=True)
+    def pytest_make_collect_report(self, collector: pytest.Collector) -> Generator[None, Any, Any]:
+        """Let the program that a test imports configure its client at once."""
+        with default_cluster_for_import(collector):
+            return (yield)
 
     @pytest.hookimpl(wrapper=True)
     def pytest_fixture_setup(
@@ -126,6 +135,24 @@ class RealClusterGuard:
             from wavetank.stateful.guard.scope import raise_in_place_of
 
             raise_in_place_of(error, self._guard.take_refusal())
+
+
+def default_cluster_for_import(collector: pytest.Collector) -> AbstractContextManager[None]:
+    """Make the simulation the default cluster, for a module whose functions take ``tank``."""
+    if not isinstance(collector, pytest.Module) or not _has_tank_argument(collector.path):
+        return nullcontext()
+    from wavetank.stateful.guard.scope import simulated_default
+
+    return simulated_default()
+
+
+def _has_tank_argument(file: Path) -> bool:
+    try:
+        source = file.read_bytes()
+        nodes = ast.walk(ast.parse(source)) if re.search(rb"\btank\b", source) else ()
+    except OSError, SyntaxError, ValueError:  # pytest reports that
+        return False
+    return any(isinstance(each, ast.arg) and each.arg == TANK for each in nodes)
 
 
 def _uses_wavetank(item: Any) -> bool:

@@ -66,8 +66,7 @@ def test_a_background_function_goes_on_while_a_request_hangs():
     assert replays(trace, go, Kube, lost_replies=True)
 
 
-@pytest.mark.filterwarnings("ignore:.*tries only one schedule")
-def test_others_go_on_while_requests_wait_for_a_control_plane(tank_simulation):
+def test_others_go_on_while_requests_wait_for_a_control_plane(tank_simulation, monkeypatch):
     ticks = []
     errors = []
 
@@ -88,6 +87,7 @@ def test_others_go_on_while_requests_wait_for_a_control_plane(tank_simulation):
         def go(self):
             self.concurrently(partial(self.write, "a"), partial(self.write, "b"), self.tick)
 
+    monkeypatch.setitem(globals(), "Case", Broken.TestCase)  # or one schedule is undecided
     cluster = tank_simulation(machine=Broken)
     cluster.inject("crash", 1)
     cluster.inject("crash", 2)
