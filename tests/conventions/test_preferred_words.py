@@ -2,6 +2,8 @@
 
 import inspect
 import re
+from annotationlib import Format, get_annotations
+from functools import cached_property
 from importlib import import_module
 from pathlib import Path
 
@@ -35,16 +37,18 @@ def visible_texts(name, value):
     yield name, name
     if isinstance(value, property):
         value = value.fget
+    elif isinstance(value, cached_property):
+        value = value.func
     if not str(getattr(value, "__module__", "")).startswith(("wavetank", __name__)):
         return
     if inspect.isclass(value) or inspect.isroutine(value):
         yield name, value.__doc__ or ""
         function = value.__init__ if inspect.isclass(value) else value
-        signature = inspect.signature(function)
+        signature = inspect.signature(function, annotation_format=Format.STRING)
         for each in signature.parameters.values():
             yield name, each.name
-        annotations = getattr(function, "__annotations__", {}).values()
-        yield from ((name, each) for each in annotations if isinstance(each, str))
+        annotations = get_annotations(function, format=Format.STRING).values()
+        yield from ((name, each) for each in annotations)
     if inspect.isclass(value):
         declared = {key for each in value.__mro__ for key in inspect.get_annotations(each)}
         for member in sorted({*dir(value), *declared}):
