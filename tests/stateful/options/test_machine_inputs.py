@@ -2,6 +2,7 @@
 
 import time
 from concurrent import futures
+from concurrent.futures import thread
 
 import pytest
 
@@ -41,7 +42,15 @@ def test_a_patched_library_function_is_a_change(shop, monkeypatch):
     assert changed_input(before, inputs_of(shop)) == "time.sleep"
 
 
-def test_a_name_that_a_library_imports_lazily_is_a_change_only_if_patched(monkeypatch):
+def import_on_first_use(name):
+    if name != "ThreadPoolExecutor":
+        raise AttributeError(name)
+    futures.ThreadPoolExecutor = thread.ThreadPoolExecutor
+    return thread.ThreadPoolExecutor
+
+
+@pytest.mark.parametrize("has_keyword", [True, False])
+def test_a_name_that_a_library_imports_lazily_is_a_change_only_if_patched(monkeypatch, has_keyword):
     class Pooled(KubeMachine):
         def pool(self):
             return futures.ThreadPoolExecutor()
@@ -49,7 +58,11 @@ def test_a_name_that_a_library_imports_lazily_is_a_change_only_if_patched(monkey
     class ThreadPoolExecutor:
         pass
 
-    monkeypatch.delitem(vars(futures), "ThreadPoolExecutor", raising=False)
+    monkeypatch.delitem(vars(futures), "ThreadPoolExecutor")
+    if has_keyword:
+        exec("lazy from .thread import ThreadPoolExecutor", vars(futures))
+    else:
+        monkeypatch.setitem(vars(futures), "__getattr__", import_on_first_use)
     before = inputs_of(Pooled)
     assert futures.ThreadPoolExecutor is vars(futures)["ThreadPoolExecutor"]
     assert changed_input(before, inputs_of(Pooled)) == ""
