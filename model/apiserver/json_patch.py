@@ -13,7 +13,7 @@ from typing import Any, TypeAlias
 
 from wavetank.model.api.causes import describe_json_value
 from wavetank.model.api.codec import same_json
-from wavetank.model.api.json_text import to_canonical_json
+from wavetank.model.api.json_text import is_deeper_than, to_canonical_json
 from wavetank.model.apiserver.patch_errors import (
     inapplicable_patch_error,
     malformed_patch_error,
@@ -91,15 +91,7 @@ def _apply_operations(document: dict[str, Json], operations: list[dict[str, Json
 
 def check_depth(value: Json) -> None:
     """Raise ``Unpatchable`` if the value is nested more deeply than ``MAX_NESTING_DEPTH``."""
-    level = [value]
-    for _ in range(MAX_NESTING_DEPTH + 1):
-        level = [
-            item
-            for each in level
-            if isinstance(each, dict | list)
-            for item in (each.values() if isinstance(each, dict) else each)
-        ]
-    if level:
+    if is_deeper_than(MAX_NESTING_DEPTH, value):
         raise malformed_patch_error(
             f"the value is nested more than {MAX_NESTING_DEPTH} levels deep"
         )

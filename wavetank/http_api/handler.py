@@ -33,7 +33,7 @@ from wavetank.http_api.tables import to_partial_metadata, to_table
 from wavetank.http_api.tokens import TokenIssuer
 from wavetank.model.api.custom_resources import CustomResourceDefinition
 from wavetank.model.api.json_mapping import FrozenJson, freeze, thaw
-from wavetank.model.api.json_text import parse_json_object
+from wavetank.model.api.json_text import load_json, parse_json_object
 from wavetank.model.api.kind_table import Kind
 from wavetank.model.api.rbac import User
 from wavetank.model.api.schema.tables import RELEASE
@@ -333,7 +333,7 @@ def _parse_posted_object(request: IncomingRequest, kind: str) -> dict[str, Any]:
         )
     body = _decode_body(request)
     try:
-        data = json.loads(body or "{}")
+        data = load_json(body or "{}")
     except ValueError, RecursionError:
         data = None
     if not isinstance(data, dict):

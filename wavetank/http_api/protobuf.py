@@ -8,7 +8,6 @@ field is a pointer, a struct or required.
 
 from __future__ import annotations
 
-import json
 import re
 import struct
 from base64 import b64encode
@@ -19,6 +18,7 @@ from typing import Any
 from attrs import frozen
 
 from wavetank.http_api.protobuf_numbers import NUMBERS
+from wavetank.model.api.json_text import load_json
 from wavetank.model.api.quantity import NotAQuantity
 from wavetank.model.api.schema import openapi
 from wavetank.model.api.times import format_time
@@ -163,7 +163,7 @@ def _decode_scalar(type: str, data: int | bytes) -> Any:
 def _decode_embedded_json(data: int | bytes) -> Any:
     """Decode JSON embedded in protobuf, as in extensions and managed fields."""
     try:
-        return json.loads(_as_string(data) or "null")
+        return load_json(_as_string(data) or "null")
     except ValueError, RecursionError:
         raise ProtobufDecodeError("invalid protobuf: embedded JSON is malformed") from None
 

@@ -124,7 +124,7 @@ def test_script_agrees_differs_or_is_rejected(name: str, capsys: Printed) -> Non
 STATE_TRACES = {
     "01_empty": (2, "no state trace events"),
     "02_binary": (2, "text; save it as UTF-8"),
-    "04_deep": (2, ":1: nested too deeply"),
+    "04_deep": (2, ":1: invalid JSON"),
     "05_deep_event": (2, ":1: nested too deeply"),
     "07_missing_fields": (2, ":1: event has no field 'state'"),
     "08_unknown_name": (2, "event.name: unknown value 'Explode'"),

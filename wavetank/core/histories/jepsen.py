@@ -23,6 +23,7 @@ from wavetank.core.files.format_versions import IMPLICIT_FORMAT_VERSION, check_f
 from wavetank.core.histories.edn import EdnError, format_edn, parse_edn, parse_edn_events
 from wavetank.invariants.histories.offline import Operation, Specification
 from wavetank.invariants.histories.specifications import REGISTER_SPEC, STORE_SPEC, TEXT_SPEC
+from wavetank.model.api.json_text import load_json
 
 LOG_LINE = re.compile(r"(?:.*?jepsen\.util\b[\s:-]*?\s)?(:?\w+)\s+:(\w+)\s+:([\w-]+)\s+(.*)")
 OTHER_LOG_LINE = re.compile(r"(?!.*jepsen\.util)(?:\S+ \S+\s+)?(?:INFO|WARN|DEBUG|ERROR)\s")
@@ -202,7 +203,7 @@ def _parse_line(line: str) -> _HistoryEvent | None:
     if OTHER_LOG_LINE.match(line):
         return None
     if JSON_OBJECT.match(line):
-        return _from_json(json.loads(line), 0)
+        return _from_json(load_json(line), 0)
     if found := EDN_MAP.fullmatch(line):
         (_, fields), *more = parse_edn_events(found[1])
         if more:

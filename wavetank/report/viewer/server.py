@@ -8,7 +8,6 @@ file.
 
 from __future__ import annotations
 
-import json
 from http import HTTPStatus
 from http.server import ThreadingHTTPServer
 from socketserver import TCPServer
@@ -19,6 +18,7 @@ from wavetank.core.errors import BadInput
 from wavetank.core.secrets.secret_texts import format_json
 from wavetank.core.servers.http_handler import QuietRequestHandler
 from wavetank.core.servers.secret_path import new_secret_path, target_below
+from wavetank.model.api.json_text import load_json
 from wavetank.report.page import render_html
 from wavetank.report.viewer.session import InteractiveSession
 
@@ -136,7 +136,7 @@ class _Handler(QuietRequestHandler):
                 or not target.startswith("/api/")
             ):
                 raise ValueError
-            body = json.loads(self.rfile.read(int(length)))
+            body = load_json(self.rfile.read(int(length)))
         except ValueError, RecursionError:
             error = f"expected at most {MAX_BODY_BYTES} bytes of application/json at /api/COMMAND"
             self._send_json(HTTPStatus.BAD_REQUEST, {"error": error})

@@ -21,6 +21,7 @@ from wavetank.core.traces.codec import from_json_data, to_json_data
 from wavetank.core.traces.former_names import present_name
 from wavetank.core.traces.trace_file import replace_file
 from wavetank.invariants.checker import Checker
+from wavetank.model.api.json_text import load_json
 from wavetank.model.digest import digest
 from wavetank.model.interface import Action, Model
 
@@ -142,7 +143,7 @@ def read_corpus(folder: Path, model_name: str) -> Corpus:
 
 def _read_corpus_file(path: Path) -> dict[str, list[EncodedActions]]:
     try:
-        data = json.loads(path.read_bytes())
+        data = load_json(path.read_bytes())
         version = data.get("version", IMPLICIT_FORMAT_VERSION)
         check_format_version(version, CORPUS_VERSION, str(path))
         by_target: dict[str, list[EncodedActions]] = data["ways"]

@@ -12,6 +12,7 @@ from typing import Any
 
 from wavetank.core.errors import BadInput, errors_at
 from wavetank.core.files.input_files import decode_text
+from wavetank.model.api.json_text import load_json
 
 RECORDING_SUFFIXES = (".jsonl", ".jsonl.gz")
 """File name endings of recordings."""
@@ -48,7 +49,7 @@ def read_json_lines(path: Path, a_line: str) -> Iterator[tuple[int, Any]]:
     for number, line in enumerate(lines, 1):
         if line.strip():
             with errors_at(f"{path}:{number}: invalid JSON", ValueError, RecursionError):
-                yield number, json.loads(line)
+                yield number, load_json(line)
 
 
 @contextmanager

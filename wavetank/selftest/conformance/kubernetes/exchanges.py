@@ -17,6 +17,7 @@ from wavetank.core.errors import BadInput
 from wavetank.core.models import model_named
 from wavetank.core.traces.trace_file import read_trace
 from wavetank.model.api.json_mapping import thaw
+from wavetank.model.api.json_text import load_json
 from wavetank.model.apiserver.http import HttpRequest, is_watch
 from wavetank.model.apiserver.options import parse_query
 from wavetank.model.cluster.clients import Call, Responded, WatchEventsDelivered, WatchOpened
@@ -131,6 +132,6 @@ def _parse_body(text: str) -> Any:
     rejected.
     """
     try:
-        return json.loads(text) if text else None
+        return load_json(text) if text else None
     except ValueError, RecursionError:
         return None

@@ -6,7 +6,6 @@ A line is an event, or an object with the event under ``event`` (and with ``tag`
 
 from __future__ import annotations
 
-import json
 from collections import Counter
 from collections.abc import Iterable
 from pathlib import Path
@@ -15,6 +14,7 @@ from typing import Any
 from wavetank.core.errors import BadInput, errors_at
 from wavetank.core.files.input_files import read_text
 from wavetank.model.api.causes import describe_json_value
+from wavetank.model.api.json_text import load_json
 from wavetank.model.semantic_types import Index, MemberId, Term
 from wavetank.selftest.conformance.json_fields import JsonField
 from wavetank.selftest.conformance.raft_trace.event import (
@@ -73,7 +73,7 @@ def _extract_event_json(line: str) -> Any:
         errors_at("nested too deeply", RecursionError, advice="expected an event"),
         errors_at("invalid JSON", ValueError, advice="expected one object per line"),
     ):
-        value = json.loads(line)
+        value = load_json(line)
     if not isinstance(value, dict):
         raise BadInput(f"expected an object, found {describe_json_value(value)}")
     if "event" in value:
