@@ -26,6 +26,9 @@ if TYPE_CHECKING:
 type IdentityWatch = AbstractContextManager[Callable[[Collection[str]], bool]]
 """Surrounds an import. Its function says whether these modules have read a client's identity."""
 
+_LOCK_MANAGERS = ("_ModuleLockManager", "_HierarchicalLockManager")
+"""Python imports a top-level module inside the first, and a submodule inside the second."""
+
 
 class OwnModules(Holder):
     """The modules that the present process has imported for itself. The target has their names."""
@@ -70,9 +73,10 @@ class Imports:
         return {*self.own.target, *(self._users if self.watch_identity else ())}
 
     def patch(self, patches: Patches) -> None:
-        """Neither of these functions is on the stack while the module runs."""
+        """None of these functions is on the stack while the module runs."""
         patches.call_before(_bootstrap, "module_from_spec", self._begin)
-        patches.call_before(vars(_bootstrap)["_ModuleLockManager"], "__exit__", self._end)
+        for manager in _LOCK_MANAGERS:
+            patches.call_before(vars(_bootstrap)[manager], "__exit__", self._end)
 
     def _begin(self, _caller: FrameType, spec: Any) -> None:
         if real_thread_id() != self._thread or not is_program_module(spec.name):
