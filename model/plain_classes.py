@@ -11,6 +11,7 @@ keyword-only: the constructor also accepts it by position.
 
 from __future__ import annotations
 
+from annotationlib import Format, get_annotations
 from functools import cached_property
 from operator import attrgetter, itemgetter
 from typing import Any, NamedTuple
@@ -84,7 +85,7 @@ def plain_fields(cls: type) -> list[PlainField] | None:
     fields = [each for each in fields if not _is_trailing(each)]
     declared = {
         name: annotation
-        for name, annotation in cls.__annotations__.items()
+        for name, annotation in get_annotations(cls, format=Format.FORWARDREF).items()
         if not str(annotation).startswith(("ClassVar", "typing.ClassVar"))
     }
     for name, member in members.items():

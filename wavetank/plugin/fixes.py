@@ -6,6 +6,7 @@ fixture may hold state, or stand for something outside the process.
 
 from __future__ import annotations
 
+from annotationlib import Format
 from inspect import iscoroutinefunction, signature
 from typing import Any
 
@@ -54,7 +55,7 @@ def _parameters(item: pytest.Function) -> dict[str, Any]:
 
 
 def _can_repeat(item: pytest.Function) -> bool:
-    names = signature(item.obj).parameters.keys()
+    names = signature(item.obj, annotation_format=Format.STRING).parameters.keys()
     is_simple = item.cls is None and not iscoroutinefunction(item.obj)
     return is_simple and _FIXTURE in names and names <= {_FIXTURE, "tmp_path", *_parameters(item)}
 
@@ -68,7 +69,7 @@ class _PlainTestTrials:
 
     def repeat_failures(self) -> Refutation | None:
         item = self._item
-        names = signature(item.obj).parameters
+        names = signature(item.obj, annotation_format=Format.STRING).parameters
         arguments = {name: copy_containers(item.funcargs[name]) for name in names}
         with SimulationFactory(item, is_trial=True) as factory:
             self._machines = factory.machines

@@ -6,6 +6,7 @@ the result of a replay would say nothing about the test.
 
 from __future__ import annotations
 
+from annotationlib import Format
 from contextlib import suppress
 from inspect import signature
 from pathlib import Path
@@ -52,7 +53,7 @@ def _why_test_is_needed(item: pytest.Item, machine: type[Any]) -> str:
         return f"changes {name}"
     names = [name for mark in item.iter_markers("usefixtures") for name in mark.args]
     if isinstance(item, pytest.Function):
-        arguments = signature(item.obj).parameters
+        arguments = signature(item.obj, annotation_format=Format.STRING).parameters
         names += (name for name in arguments if item.funcargs.get(name, machine) is not machine)
     if Path.cwd() == item.config.invocation_params.dir:
         names = [name for name in names if name not in _FOLDER_FIXTURES]

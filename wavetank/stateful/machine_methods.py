@@ -5,15 +5,17 @@
 
 from __future__ import annotations
 
+from annotationlib import Format, get_annotations
 from collections.abc import Callable, Coroutine, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from functools import partial
-from inspect import isasyncgenfunction, isgeneratorfunction, signature
+from inspect import isasyncgenfunction, isgeneratorfunction
 from types import FrameType
 from typing import TYPE_CHECKING, Any, cast
 
 from wavetank.core.errors import BadInput, errors_at
 from wavetank.core.traces.objects_read import FAILED_WAIT, report_failed_call
+from wavetank.model.signatures import signature
 from wavetank.stateful.calls.concurrency.scheduler import BackgroundTask, ClientOptions
 from wavetank.stateful.conditions import holds
 from wavetank.stateful.execution.execution import Execution
@@ -200,3 +202,12 @@ def _require_plain_function(method: str, function: object) -> None:
         raise BadInput(f"{method}: {error}; pass it with functools.partial") from None
     except ValueError:  # a built-in function has no signature
         pass
+
+
+def keep_annotations_as_text(machine: type) -> None:
+    """Hypothesis reads each attribute of a class, which would evaluate its deferred annotations.
+
+    That fails for a name that only a type checker imports, and starts a lazy import.
+    """
+    if machine.__annotate__ is not None:
+        machine.__annotations__ = get_annotations(machine, format=Format.STRING)

@@ -14,7 +14,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from copy import copy
-from inspect import signature
 from typing import Any, NoReturn
 
 import z3
@@ -23,6 +22,7 @@ from attrs import frozen
 from wavetank.invariants.proofs.language.logic import BOOL, Expr, Sort, exists, forall
 from wavetank.invariants.proofs.language.logic import InvalidProofError as InvalidProofError
 from wavetank.invariants.proofs.language.truth_values import forbid_truth_values
+from wavetank.model.signatures import signature
 
 
 @frozen

@@ -45,6 +45,7 @@ from wavetank.model.cluster.controller_registry import KUBELET_PREFIX
 from wavetank.model.digest import digest
 from wavetank.model.faults import Faults, fault_label, snake_case
 from wavetank.model.interface import Action, Component, Model, Observation, Row, Rule, Schedule
+from wavetank.model.signatures import signature
 
 _PACKAGE_DIR = Path(__file__).resolve().parents[2]
 _SOURCE_DIRS = (_PACKAGE_DIR, _PACKAGE_DIR.parent / "model", _PACKAGE_DIR.parent / "invariants")
@@ -334,9 +335,9 @@ def check_signature(
 ) -> None:
     """Raise ``BadInput``, which starts with ``caller``, unless the function takes these."""
     try:
-        inspect.signature(function).bind(*parameters)
+        signature(function).bind(*parameters)
     except TypeError:
-        signature = ", ".join(parameters)
+        expected = ", ".join(parameters)
         raise BadInput(
-            f"{caller} calls it with ({signature}); write def {name}({signature})"
+            f"{caller} calls it with ({expected}); write def {name}({expected})"
         ) from None

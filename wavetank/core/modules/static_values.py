@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
-from types import GetSetDescriptorType, MemberDescriptorType
+from types import FunctionType, GetSetDescriptorType, MemberDescriptorType
 from typing import Any
 
 _CLASS_FIELDS = vars(type)
@@ -35,6 +35,14 @@ def module_of_class(cls: type) -> str:
         if type(name := _CLASS_FIELDS["__module__"].__get__(cls)) is str:
             return name
     return ""
+
+
+def is_annotation_function(function: FunctionType) -> bool:
+    """Return whether Python has made it for deferred annotations.
+
+    It is no part of the program, and its closure holds the namespace of the enclosing class.
+    """
+    return function.__code__.co_name == "__annotate__"
 
 
 def _bases_of(cls: object) -> tuple[type, ...]:

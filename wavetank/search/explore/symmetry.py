@@ -11,7 +11,6 @@ from __future__ import annotations
 import typing
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
-from inspect import signature
 from itertools import chain, permutations, product
 from math import factorial, prod
 from struct import Struct
@@ -21,6 +20,7 @@ from wavetank.invariants.evaluation import NamedValues
 from wavetank.invariants.invariant import Kind
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.renaming import Renamer, Symmetry, permutation_renaming
+from wavetank.model.signatures import signature
 from wavetank.search.explore.fingerprints import FINGERPRINT_MASK
 from wavetank.search.explore.space import ReductionFailed, SearchProblem, StateSpace, ViolationFound
 

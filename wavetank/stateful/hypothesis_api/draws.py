@@ -83,6 +83,8 @@ def is_constant(value: Any) -> bool:
         return True
     if kind in (tuple, frozenset):
         return all(map(is_constant, value))
+    if kind is frozendict:
+        return all(map(is_constant, value.items()))
     is_standard = kind.__module__.partition(".")[0] in sys.stdlib_module_names
     is_known = is_standard or kind.__module__.startswith("wavetank.model.")
     has_equals = kind.__eq__ is not object.__eq__ and not callable(value)
@@ -110,7 +112,7 @@ def _parts_of(value: Any) -> Iterable[Any] | None:
     """Return what a container or a record holds, or None for any other object."""
     kind = type(value)
     attributes = getattr(value, "__dict__", {}).values()
-    if isinstance(value, dict):
+    if isinstance(value, dict | frozendict):
         return *value, *value.values(), *attributes
     if isinstance(value, list | tuple | set | frozenset | deque):
         return *value, *attributes

@@ -28,6 +28,7 @@ from types import (
 from typing import Any, NamedTuple
 from weakref import WeakValueDictionary
 
+from wavetank.core.modules.static_values import is_annotation_function
 from wavetank.stateful.module_state.holders import (
     AttributeHolder,
     CellHolder,
@@ -88,7 +89,7 @@ _BUILT_IN_HOLDERS: dict[type, type[Holder]] = {
 
 _WRAPPERS = (
     *(tuple, frozenset, MappingProxyType, MethodType, BuiltinFunctionType, MethodWrapperType),
-    *(partial, property, classmethod, staticmethod),
+    *(frozendict, partial, property, classmethod, staticmethod),
 )
 """These never change, but may lead to objects that do."""
 
@@ -218,7 +219,7 @@ class Discovery:
                     ClassHolder, value, variable._replace(owner=value.__name__, name="", unit=None)
                 )
         elif cls is FunctionType:
-            if variable.is_users:
+            if variable.is_users and not is_annotation_function(value):
                 self._visit_function(value, variable)
         elif issubclass(cls, _WRAPPERS):
             self._follow(gc.get_referents(value), variable)

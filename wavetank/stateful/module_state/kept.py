@@ -11,6 +11,7 @@ from typing import Any
 
 from wavetank.core.errors import BadInput
 from wavetank.core.interception.thread_state import real_thread_id
+from wavetank.core.modules.lazy_imports import imported_value
 from wavetank.invariants.visibility import with_nested_code
 from wavetank.stateful.module_state.discovery import is_users_class
 from wavetank.stateful.module_state.references import reachable
@@ -28,7 +29,7 @@ def across_runs[T](value: T) -> T:
 
         SEEN = across_runs([])
     """
-    if isinstance(value, int | float | str | bytes | tuple | frozenset) or value is None:
+    if isinstance(value, int | float | str | bytes | tuple | frozenset | frozendict | None):
         raise BadInput(
             f"across_runs: a {type(value).__name__} cannot change; pass a list, a set, a dict or a "
             "collections.Counter"
@@ -84,8 +85,8 @@ class Kept:
         if not is_users_file(code.co_filename):
             return
         names = {name for each in with_nested_code(code) for name in each.co_names}
-        modules = (variables.get(name, sys.modules.get(name)) for name in names)
+        modules = (imported_value(variables.get(name, sys.modules.get(name))) for name in names)
         for space in (variables, *(vars(each) for each in modules if type(each) is ModuleType)):
             if is_users_file(space.get("__file__") or "<"):
                 self.names[id(space)] |= names
-                yield from (space[name] for name in names if name in space)
+                yield from (imported_value(space[name]) for name in names if name in space)

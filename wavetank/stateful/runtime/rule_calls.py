@@ -13,13 +13,14 @@ import re
 import sys
 from collections.abc import Callable, Mapping
 from functools import partial, wraps
-from inspect import isfunction, signature
+from inspect import isfunction
 from itertools import takewhile
 from typing import TYPE_CHECKING, Any
 
 from attrs import frozen
 
 from wavetank.core.runs.internal_errors import as_internal_error, is_internal_error
+from wavetank.model.signatures import signature
 from wavetank.stateful.user_code.call_sites import CallName
 from wavetank.stateful.user_code.snapshots import copy_containers
 

@@ -46,6 +46,8 @@ from types import (
 from typing import Any
 
 from wavetank.core.modules.imported_files import CODE_LOADERS, is_known_library
+from wavetank.core.modules.lazy_imports import imported_value, is_lazy, module_of_lazy
+from wavetank.core.modules.static_values import is_annotation_function
 from wavetank.invariants.visibility import with_nested_code
 from wavetank.model import identity_cache
 from wavetank.stateful.user_code.static_attributes import (
@@ -66,6 +68,8 @@ _FRAMEWORKS = ("wavetank", "hypothesis", "attr", "attrs", "typing", "abc")
 
 _FRAMEWORK_ATTRIBUTES = ("_wavetank", "_hypothesis", "_abc_", "__attrs_", "__dataclass_")
 
+_ANNOTATIONS = ("__annotations__", "__annotations_cache__")
+
 _CONSTANTS = (
     *(NoneType, int, float, complex, str, bytes, range, Decimal, Fraction, Enum, Pattern),
     *(date, time, timedelta, tzinfo, PurePath, logging.Logger, CodeType, GenericAlias, UnionType),
@@ -77,6 +81,7 @@ _CONSTANT_IDS = frozenset(map(id, _CONSTANTS))
 _TRANSPARENT = (
     *(object, dict, list, set, tuple, frozenset, deque, defaultdict, OrderedDict, SimpleNamespace),
     *(CellType, MethodType, MappingProxyType, partial, property, classmethod, staticmethod),
+    frozendict,
 )
 """The built-in classes all of whose state the garbage collector can list."""
 
@@ -179,9 +184,14 @@ class SharedState:
         if issubclass(cls, ModuleType):  # only a function that has it as a global looks inside
             self._note_unread(text_of(value, "__name__"))
             return ()
+        if is_lazy(value):
+            self._note_unread(module_of_lazy(value))
+            return ()
         if issubclass(cls, type):
             return ((each, True) for each in self._visit_class(value))
         if cls is FunctionType:
+            if is_annotation_function(value):
+                return ()
             module = value.__globals__.get("__name__", "")
             _reject_programs(module)
             if self._is_users(module):
@@ -223,7 +233,7 @@ class SharedState:
             self.defined.update(members_of(cls))
             yield from attribute_of(cls, "__bases__")
             for name, member in members_of(cls).items():
-                if not name.startswith(_FRAMEWORK_ATTRIBUTES) and name != "__annotations__":
+                if not name.startswith(_FRAMEWORK_ATTRIBUTES) and name not in _ANNOTATIONS:
                     yield member
         else:
             self._note_unread(_module(cls))
@@ -261,7 +271,8 @@ class SharedState:
             elif operation.opname == "CALL_KW" and type(previous.argval) is tuple:
                 self.keywords.update(previous.argval)
             if operation.opname == "LOAD_GLOBAL":
-                yield self._library_name(function.__globals__.get(name, vars(builtins).get(name)))
+                value = function.__globals__.get(name, vars(builtins).get(name))
+                yield name if is_lazy(value) else self._library_name(value)
             elif operation.opcode in dis.hasname and not operation.opname.startswith("STORE_"):
                 # One operation can load two variables.
                 loaded = (
@@ -300,9 +311,9 @@ class SharedState:
             if space is not function.__globals__:
                 self.defined |= names & space.keys()
             for name in sorted(names & space.keys()):
-                value = space[name]
+                value = imported_value(space[name])
                 is_module = issubclass(type(value), ModuleType)
-                origin = text_of(value, "__name__" if is_module else "__module__")
+                origin = _origin_of(value)
                 if _package(origin) in _EXTERNAL_PACKAGES:
                     obstacle = f"{function.__qualname__} uses {_package(origin)}"
                     self.obstacle = self.obstacle or obstacle
@@ -318,6 +329,13 @@ def _package(module: str) -> str:
 
 def _module(value: object) -> str:
     return text_of(value, "__module__")
+
+
+def _origin_of(value: object) -> str:
+    """Return the name of a module, or that of the module from which a value comes."""
+    if is_lazy(value):
+        return module_of_lazy(value)
+    return text_of(value, "__name__") if issubclass(type(value), ModuleType) else _module(value)
 
 
 def _is_constant(value: object) -> bool:
