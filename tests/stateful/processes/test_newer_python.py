@@ -21,6 +21,7 @@ from wavetank.stateful.hypothesis_api.draws import is_constant, plain_copy
 from wavetank.stateful.module_state.discovery import Discovery
 from wavetank.stateful.traces.machine_inputs import changed_input, inputs_of
 from wavetank.stateful.traces.rule_arguments import dump_arguments, load_arguments
+from wavetank.stateful.user_code.assertions import has_check
 from wavetank.stateful.user_code.side_effects import SharedState
 
 USER_AND_LIBRARY = pytest.mark.parametrize("folder", ["", "site-packages"])
@@ -163,6 +164,25 @@ def test_lazily_imported_parts_of_python_are_simulated(module):
 
 
 @pytest.mark.slow
+def test_a_lazily_imported_uvloop_is_simulated_from_the_first_run(module, tmp_path):
+    program = module("""
+        import asyncio
+        lazy import uvloop
+
+        def use(etcd):
+            return uvloop.run(asyncio.sleep(1, "simulated"))
+    """)
+    (tmp_path / "site-packages").mkdir()
+    (tmp_path / "site-packages" / "uvloop.py").write_text("def run(main): return 'real'")
+    module("", "site-packages")  # puts that folder on the path
+    try:
+        assert results_of(program.use) == {"simulated"}
+        assert sys.modules["uvloop"].run(None) == "real"
+    finally:
+        del sys.modules["uvloop"]
+
+
+@pytest.mark.slow
 def test_the_lazily_imported_records_of_a_real_server_stay(module, write_module):
     name = write_module("PATHS = []")
     program = module(f"""
@@ -220,6 +240,13 @@ def test_code_behind_a_lazy_import_is_read_if_it_is_loaded_and_else_counts_as_un
     importlib.import_module(helper)
     code = SharedState(object, [program.use])
     assert "compact" in code.names and not code.has_unread_code
+
+
+def test_an_assertion_behind_a_lazy_import_counts(module, write_module):
+    helper = write_module("def verify(value): assert value")
+    program = module(f"lazy from {helper} import verify\ndef use(): verify(1)")
+    importlib.import_module(helper)
+    assert has_check(program.use)
 
 
 def test_a_patch_behind_a_lazy_import_is_a_changed_input(module, monkeypatch):

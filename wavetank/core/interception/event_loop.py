@@ -273,5 +273,4 @@ def patch_event_loops(patches: Patches, sockets: Sockets) -> None:
     patch_ordering(patches, sockets.threads)
     patches.set(policy, _loop_factory=new_loop, _local=type(policy._local)())
     patches.replace(asyncio, set_event_loop_policy=lambda real, policy: None)  # as that of uvloop
-    if "uvloop" in sys.modules:
-        _patch_uvloop(patches, sys.modules["uvloop"])
+    patches.once_imported("uvloop", partial(_patch_uvloop, patches))

@@ -5,11 +5,12 @@ from __future__ import annotations
 import gc
 import sys
 from collections import defaultdict
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import ExitStack
 from functools import partial
+from importlib.machinery import ModuleSpec
 from traceback import walk_stack
-from types import BuiltinFunctionType, FrameType
+from types import BuiltinFunctionType, FrameType, ModuleType
 from typing import Any
 
 from wavetank.core.interception.built_ins import BuiltInFunction as BuiltInFunction
@@ -119,6 +120,41 @@ class Patches(ExitStack):
         """Replace a built-in function under all its names."""
         function.redirect(replacement)
         self.callback(function.withdraw, replacement)
+
+    def once_imported(self, package: str, patch: Callable[[ModuleType], None]) -> None:
+        """Call ``patch`` with a top-level package now, or at the end of its import."""
+        if package in sys.modules:
+            patch(sys.modules[package])
+            return
+        finder = _PatchingFinder(self, package, patch)
+        sys.meta_path.insert(0, finder)
+        self.callback(finder.remove)
+
+
+class _PatchingFinder:
+    """Finds a package as the other finders would, and patches it at the end of its import."""
+
+    def __init__(self, patches: Patches, package: str, patch: Callable[[ModuleType], None]) -> None:
+        self._patches = patches
+        self._package = package
+        self._patch = patch
+
+    def find_spec(self, name: str, path: Sequence[str] | None, *_: Any) -> ModuleSpec | None:
+        if name != self._package:
+            return None
+        later = sys.meta_path[sys.meta_path.index(self) + 1 :]
+        spec = next(filter(None, (each.find_spec(name, path, None) for each in later)), None)
+        if spec is not None and spec.origin is not None:
+            self._patches.replace(spec.loader, exec_module=self._import)
+        return spec
+
+    def remove(self) -> None:
+        sys.meta_path[:] = [each for each in sys.meta_path if each is not self]
+
+    def _import(self, real: Any, module: ModuleType) -> None:
+        real(module)
+        if module.__name__ == self._package:  # a loader may serve other modules too
+            self._patch(module)
 
 
 def calling_frame() -> FrameType:

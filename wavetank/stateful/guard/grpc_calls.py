@@ -3,12 +3,9 @@
 from __future__ import annotations
 
 import os
-import sys
-from collections.abc import Sequence
 from functools import partial
 from importlib import import_module
-from importlib.machinery import ModuleSpec, PathFinder
-from types import FrameType, ModuleType
+from types import FrameType
 from typing import Any
 
 from wavetank.core.interception.patches import Patches
@@ -22,33 +19,7 @@ _DEFAULT_PORT = 443
 
 def guard_grpc(patches: Patches, guard: Guard) -> None:
     """Patch grpcio now, or when the test imports it. Most tests would not wait for that import."""
-    if "grpc" in sys.modules:
-        _patch_channels(patches, guard)
-    else:
-        finder = _GrpcFinder(patches, guard)
-        sys.meta_path.insert(0, finder)
-        patches.callback(finder.remove)
-
-
-class _GrpcFinder:
-    """Finds the package as Python would, and patches it at the end of its import."""
-
-    def __init__(self, patches: Patches, guard: Guard) -> None:
-        self._patches = patches
-        self._guard = guard
-
-    def find_spec(self, name: str, path: Sequence[str] | None, *_: Any) -> ModuleSpec | None:
-        spec = PathFinder.find_spec(name, path) if name == "grpc" else None
-        if spec is not None and spec.origin is not None:
-            self._patches.replace(spec.loader, exec_module=self._import)
-        return spec
-
-    def remove(self) -> None:
-        sys.meta_path[:] = [each for each in sys.meta_path if each is not self]
-
-    def _import(self, real: Any, module: ModuleType) -> None:
-        real(module)
-        _patch_channels(self._patches, self._guard)
+    patches.once_imported("grpc", lambda grpc: _patch_channels(patches, guard))
 
 
 def _patch_channels(patches: Patches, guard: Guard) -> None:

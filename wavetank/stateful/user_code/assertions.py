@@ -13,6 +13,7 @@ from itertools import chain
 from types import FrameType
 from typing import Any
 
+from wavetank.core.modules.lazy_imports import imported_value
 from wavetank.stateful.user_code.call_sites import is_users_file
 from wavetank.stateful.user_code.user_source import (
     function_at,
@@ -87,7 +88,8 @@ def has_check(function: Callable[..., Any]) -> bool:
     """Return whether a function, or a helper of the user's that it calls, has an assertion."""
     nodes = _nodes_of(function)
     variables = getattr(unwrap(function), "__globals__", {})
-    values = (variables.get(each.id) for each in nodes if isinstance(each, ast.Name))
+    names = (each.id for each in nodes if isinstance(each, ast.Name))
+    values = (imported_value(variables.get(name)) for name in names)
     helpers = {e for e in values if isfunction(e) and is_users_file(e.__code__.co_filename)}
     return any(map(is_check, chain(nodes, *map(_nodes_of, helpers))))
 

@@ -36,8 +36,7 @@ def patch_resources(runtime: Runtime) -> None:
         return database
 
     runtime.patches.call_before(socket.socket, "bind", bind)
-    if "sqlite3" in sys.modules:
-        runtime.patches.replace(sys.modules["sqlite3"], connect=connect)
+    runtime.patches.once_imported("sqlite3", partial(runtime.patches.replace, connect=connect))
     if sys.platform != "win32":
         _patch_file_locks(runtime)
 
