@@ -95,4 +95,7 @@ def test_no_module_imports_hypothesis_internals() -> None:
 @pytest.mark.slow
 def test_only_the_deadlines_module_uses_sigalrm() -> None:
     users = {name for name, text in TEXTS.items() if "SIGALRM" in text or "setitimer" in text}
-    assert users == {"wavetank/core/interrupts/deadlines.py"}
+    simulating = {f"wavetank/stateful/calls/processes/{e}.py" for e in ("processes", "signals")}
+    assert users - simulating == {"wavetank/core/interrupts/deadlines.py"}
+    real_calls = ("signal.alarm(", "signal.setitimer(", "signal.signal(")
+    assert not [name for name in simulating if any(call in TEXTS[name] for call in real_calls)]

@@ -13,6 +13,7 @@ OTHER_CLASSES = {
     ("wavetank/programs/kubernetes/hunt.py", "self.tally.findings"),
     ("wavetank/checks/runner.py", "self.cache.findings"),
     ("wavetank/checks/whatif/driver.py", "other.actions"),
+    ("wavetank/core/interception/randomness.py", "self._present.state"),
     ("wavetank/search/timelines/visits.py", "result.actions"),
     ("wavetank/stateful/calls/concurrency/scheduler.py", "task.origin"),
     ("wavetank/stateful/machines.py", "cls.model"),

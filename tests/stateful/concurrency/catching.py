@@ -228,7 +228,7 @@ def until_last_event(function):
             return
 
 
-def until_told_to_stop(function):
+def until_stop_is_returned(function):
     def handle(_event):
         return function()
 

@@ -138,7 +138,7 @@ def test_a_retry_that_gives_up_in_a_callback_fails_the_test(library):
     [
         "each_round",
         "until_last_event",
-        "until_told_to_stop",
+        "until_stop_is_returned",
         "with_reconnection",
         "ignoring_outcome",
     ],

@@ -10,7 +10,6 @@ from __future__ import annotations
 import sys
 from collections.abc import Callable, Collection
 from contextlib import AbstractContextManager, ExitStack
-from importlib import _bootstrap
 from types import FrameType
 from typing import TYPE_CHECKING, Any
 
@@ -25,6 +24,8 @@ if TYPE_CHECKING:
 
 type IdentityWatch = AbstractContextManager[Callable[[Collection[str]], bool]]
 """Surrounds an import. Its function says whether these modules have read a client's identity."""
+
+_IMPORT_SYSTEM = sys.modules["_frozen_importlib"]
 
 _LOCK_MANAGERS = ("_ModuleLockManager", "_HierarchicalLockManager")
 """Python imports a top-level module inside the first, and a submodule inside the second."""
@@ -74,9 +75,9 @@ class Imports:
 
     def patch(self, patches: Patches) -> None:
         """None of these functions is on the stack while the module runs."""
-        patches.call_before(_bootstrap, "module_from_spec", self._begin)
+        patches.call_before(_IMPORT_SYSTEM, "module_from_spec", self._begin)
         for manager in _LOCK_MANAGERS:
-            patches.call_before(vars(_bootstrap)[manager], "__exit__", self._end)
+            patches.call_before(vars(_IMPORT_SYSTEM)[manager], "__exit__", self._end)
 
     def _begin(self, _caller: FrameType, spec: Any) -> None:
         if real_thread_id() != self._thread or not is_program_module(spec.name):
