@@ -200,7 +200,7 @@ class _Runs:
         return not any(map(_is_users, private_api.fixture_definitions(self._item)["tmp_path"]))
 
     def _remove_folder_of_last_run(self) -> None:
-        """The next one then gets the same name, and the last one stays for a look."""
+        """Only that of the test's last run stays."""
         if self._folder is not None and self._folder[0] == os.getpid():  # else it is no worker's
             shutil.rmtree(self._folder[1], ignore_errors=True)
         self._folder = None

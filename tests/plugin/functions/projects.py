@@ -69,10 +69,10 @@ def run_project(folder, source, *options, conftest=""):
     defaults = "--tank-fix-seconds=0", "--tank-jobs=1", "--hypothesis-seed=1"
     result = run_pytest_in_fork(folder, *defaults, *options, "test_project.py")
     found = json.loads((folder / "outcomes.json").read_text())
-    traces = [json.loads(each.read_text()) for each in folder.glob("traces/*.json")]
+    records = [json.loads(each.read_text())["machine"] for each in folder.glob("traces/*.json")]
     return Session(
         {name: outcome for name, (outcome, _) in found.items()},
         {name: text for name, (_, text) in found.items()},
         result.stdout.str(),
-        sorted(each["machine"]["saved_by"].partition("::")[2] for each in traces),
+        sorted((each.get("saved_by") or each["test"]).partition("::")[2] for each in records),
     )

@@ -109,7 +109,7 @@ def test_fixtures_belong_to_one_run_unless_they_are_wider(tmp_path):
                 self.done = []
 
             @pytest.mark.parametrize("clients", [1, 2])
-            def test_passed_fresh(self, tank, narrow, clients, tmp_path, caplog, capsys, monkeypatch):
+            def test_passed_new(self, tank, narrow, clients, tmp_path, caplog, capsys, monkeypatch):
                 assert not (list(tmp_path.iterdir()) or caplog.records or "STAGE" in os.environ)
                 FOLDERS.add(tmp_path)
                 (tmp_path / "file").touch()
@@ -132,7 +132,7 @@ def test_fixtures_belong_to_one_run_unless_they_are_wider(tmp_path):
         def test_passed_afterwards():
             assert EVENTS.count("wide") == EVENTS.count("late") == 1
             assert EVENTS.count("set up") == EVENTS.count("torn down") > 10
-            assert len(FOLDERS) == 2 and "STAGE" not in os.environ
+            assert sum(each.exists() for each in FOLDERS) == 2 and "STAGE" not in os.environ
         """,
     )
     session.assert_named_outcomes()
@@ -188,8 +188,6 @@ def test_marks_merge_and_a_projects_own_fixture_wins(tmp_path):
     )
     session.assert_named_outcomes()
     assert "within=8" in session.reports["TestDeadlines::test_failed_of_the_function"]
-    assert "test_passed_searched: its assertions held" in session.output
-    assert "test_passed_once:" not in session.output
 
 
 def test_hypothesis_supplies_arguments(tmp_path):

@@ -239,6 +239,7 @@ def test_a_claim_holds_from_its_line_until_the_cluster_is_at_rest(tmp_path):
     assert "one_serves is violated" in reports["test_failed_after_the_function"]
     assert "Cause:" in reports["test_failed_after_the_function"]
     assert "condition_2 is violated" in reports["test_failed_second_of_a_loop"]
+    assert "complete: all 3 single faults" in session.output
     assert "loses power" in reports["test_failed_only_a_claim"]
     assert "the limit is 30 s" in reports["test_failed_drawn_deadline"]
     assert "must assert, or return True or False" in reports["test_failed_no_bool"]
@@ -250,7 +251,7 @@ def test_a_claim_holds_from_its_line_until_the_cluster_is_at_rest(tmp_path):
 def test_a_failed_claim_gets_a_verified_fix(tmp_path):
     (tmp_path / "web.yaml").write_text(WEB)
     source = """
-        @pytest.mark.tank(manifests="web.yaml")
+        @pytest.mark.tank("web.yaml", vary=(), durations={"endpoints": 2})
         def test_failed_rollout(tank):
             tank.claim(requests_succeed("web"))
             tank.kubectl.set_image("web", "shop:v2")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 
-from attrs import define, field
+from attrs import define, evolve, field
 
 from wavetank.core.output.brief import joined, with_brief
 from wavetank.invariants.plurals import format_count
@@ -93,6 +93,9 @@ class TimelineCoverage:
                 self.peers_of_rules[peer] = None
         if isinstance(last, RuleChoice) and last.inside:
             self._count_injection(task, last)
+            if task.stage is SearchStage.SINGLES:  # it takes the place of the undisturbed call
+                self.singles.discard(evolve(last, inside=()))
+                self.singles.add(last)
         elif task.slot is not None and len(disturbances) == 1:
             self.singles.add(disturbances[0][1])
         if task.slot is not None and task.slot.job is not None:
@@ -134,7 +137,7 @@ class TimelineCoverage:
             return with_brief(
                 "the undisturbed run; no disturbance is possible", "the undisturbed run"
             )
-        are_calls = all(isinstance(each, RuleChoice) for each in self.singles)
+        are_calls = all(isinstance(each, RuleChoice) and not each.inside for each in self.singles)
         if count == 1:
             noun = "call of a rule" if are_calls else "fault or operation"
             return with_brief("the one disturbance", f"the one {noun}")

@@ -240,8 +240,9 @@ class TimelineSearch:
         task.visits += 1
         for each in result.revealed:
             assert isinstance(each, RuleChoice)
-            task.calls[each.rule] += 1
-            if task.calls[each.rule] < MAX_CALLS_PER_RULE:
+            if not each.inside:
+                task.calls[each.rule] += 1
+            if each.inside or task.calls[each.rule] < MAX_CALLS_PER_RULE:
                 task.choices.append(each)
         if task.left:
             self._queue.put_back(task)
@@ -276,7 +277,7 @@ class TimelineSearch:
         """
         *before, (point, call) = timeline.disturbances
         assert isinstance(call, RuleChoice)
-        is_alone = parent.stage is SearchStage.SINGLES
+        is_alone = parent.stage is SearchStage.SINGLES and not timeline.injected()
         key = timeline.opening, tuple(each for _, each in before), call, places.path
         if key in self._opened_calls and not is_alone:
             return

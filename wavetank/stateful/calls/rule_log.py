@@ -38,6 +38,7 @@ class RuleLog:
       the call, and whether only its reply was lost.
     - ``has_held_write``: whether one of its writes has timed out, and could still have arrived.
     - ``killed_client``: the number of the client that has been killed alone, or 0.
+    - ``state_after_function``: the state in which a test function with claims has returned.
     - ``failure``: the error with which a procedure's own code has failed, in one line.
     - ``library_work``: an estimate of its libraries' and servers' work, in a cluster's small steps.
     """
@@ -60,6 +61,7 @@ class RuleLog:
     has_held_write: bool = False
     library_work: int = 0
     killed_client: int = 0
+    state_after_function: object = None
     failure: str = ""
 
     def note_library_work(self, cost: int) -> None:
