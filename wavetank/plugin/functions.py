@@ -15,7 +15,7 @@ from functools import partial, wraps
 from inspect import isasyncgenfunction, iscoroutinefunction, isgeneratorfunction
 from pathlib import Path
 from types import SimpleNamespace
-from typing import Any
+from typing import Any, cast
 from unittest import TestCase
 
 import pytest
@@ -59,7 +59,7 @@ class _Runs:
         self._wider = [name for name, each in definitions.items() if each[-1].scope != "function"]
         self._late: set[str] = set()
         self._teardown = ExitStack()
-        self._folder: tuple[int, Path] | None = None
+        self._folders: dict[int, Path] = {}
         self._test: SearchedFunction
 
     # The test.
@@ -117,7 +117,8 @@ class _Runs:
         if self._shares_loop and self._test.options.get("restart_after") is not None:
             raise BadInput(
                 "restart_after cannot kill a test that shares its event loop with asynchronous "
-                "fixtures; create their objects in the test"
+                "fixtures; create the asynchronous clients in the test, and prepare the cluster "
+                "in a plain fixture"
             )
 
     @property
@@ -171,7 +172,6 @@ class _Runs:
         """Set up the function-scoped fixtures."""
         __tracebackhide__ = True
         item = self._item
-        self._remove_folder_of_last_run()
         finalizers = ExitStack()
         self._teardown.enter_context(private_api.own_finalizers(item, finalizers.callback))
         item.stash[MACHINE_KEY] = machine
@@ -181,9 +181,21 @@ class _Runs:
         if "caplog" in item.fixturenames:
             caplog: Any = private_api.set_up_fixture(item, "caplog")
             caplog.clear()
+        self._set_up_folder()
         self._item_class.setup(item)
-        if isinstance(folder := item.funcargs.get("tmp_path"), Path) and self._has_own_folder:
-            self._folder = os.getpid(), folder
+
+    def _set_up_folder(self) -> None:
+        """Give ``tmp_path`` the same name in each run, since calls and objects may contain it."""
+        item = self._item
+        definitions = private_api.fixture_definitions(item).get("tmp_path", ())
+        if not definitions or any(map(_is_users, definitions)):
+            return
+        with pytest.MonkeyPatch.context() as patches:
+            if (folder := self._folders.get(os.getpid())) is not None:  # a worker has its own
+                shutil.rmtree(folder, ignore_errors=True)
+                folder.mkdir(mode=0o700, exist_ok=True)
+                patches.setattr(pytest.TempPathFactory, "mktemp", lambda *_, **__: folder)
+            self._folders[os.getpid()] = cast("Path", private_api.set_up_fixture(item, "tmp_path"))
 
     def note_set_up_error(self, error: BaseException) -> None:
         """Keep it for :meth:`run_test`."""
@@ -193,17 +205,6 @@ class _Runs:
     def _item_class(self) -> type[pytest.Function]:
         """A plugin's event loop may have a wider scope, so it is used only for its fixtures."""
         return pytest.Function if self._is_async and not self._shares_loop else type(self._item)
-
-    @property
-    def _has_own_folder(self) -> bool:
-        """Whether ``tmp_path`` is pytest's, and no fixture of the project that has this name."""
-        return not any(map(_is_users, private_api.fixture_definitions(self._item)["tmp_path"]))
-
-    def _remove_folder_of_last_run(self) -> None:
-        """Only that of the test's last run stays."""
-        if self._folder is not None and self._folder[0] == os.getpid():  # else it is no worker's
-            shutil.rmtree(self._folder[1], ignore_errors=True)
-        self._folder = None
 
     def call(self, arguments: Mapping[str, Any]) -> None:
         """Call the function."""

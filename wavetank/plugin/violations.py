@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import sys
 from collections.abc import Iterator
 from traceback import walk_tb
@@ -56,6 +57,7 @@ def report_violations(item: pytest.Item, error: BaseException, report: Any) -> N
         or (not counterexamples and "tank_simulation" in getattr(item, "fixturenames", ()))
     ):
         text = str(error)  # a wrong option, or nothing tested: the traceback is all our code
+        text = _in_words_of_function(text) if is_searched(item) else text
     cause = error.__cause__ if isinstance(error, InvariantRaised) else error
     if isinstance(cause, InvalidInvariantError):
         text = str(cause)
@@ -66,6 +68,13 @@ def report_violations(item: pytest.Item, error: BaseException, report: Any) -> N
         report.longrepr = text
     elif text:
         report.longrepr = f"{text}\n(-vv shows the Python traceback)"
+
+
+def _in_words_of_function(message: str) -> str:
+    """Return advice for a test function, which has no ``self`` and no ``@procedure``."""
+    message = re.sub(r"\bself\.(?=api_url|kubeconfig|etcd_url|allow_connections)", "tank.", message)
+    message = re.sub(r",? in a @procedure,?", "", message)
+    return message.replace("in __init__ or in the procedure", "in a fixture or in the function")
 
 
 def _is_internal(item: pytest.Item, error: BaseException) -> bool:

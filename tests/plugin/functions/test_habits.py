@@ -132,7 +132,7 @@ def test_fixtures_belong_to_one_run_unless_they_are_wider(tmp_path):
         def test_passed_afterwards():
             assert EVENTS.count("wide") == EVENTS.count("late") == 1
             assert EVENTS.count("set up") == EVENTS.count("torn down") > 10
-            assert sum(each.exists() for each in FOLDERS) == 2 and "STAGE" not in os.environ
+            assert len(FOLDERS) == 2 and "STAGE" not in os.environ
         """,
     )
     session.assert_named_outcomes()

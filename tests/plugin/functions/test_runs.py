@@ -118,6 +118,17 @@ def test_fixtures_meet_no_injection_and_survive_a_kill(tmp_path):
             await asyncio.sleep(1)
             assert read(tank) == 1
 
+        @pytest.fixture
+        def charges():
+            return []
+
+        @pytest.mark.tank(restart_after=5)
+        def test_failed_charges_twice(tank, hits, charges):
+            if core.read_namespaced_config_map("hits", "default").data["n"] == "0":
+                charges.append("charged")
+                core.patch_namespaced_config_map("hits", "default", {"data": {"n": "1"}})
+            assert len(charges) == 1
+
         def test_passed_no_finally_block_has_lost_its_mock():
             assert not NOTIFIED
         """,

@@ -46,6 +46,7 @@ def play_timeline(target: TimelineTarget, timeline: Timeline) -> None:
 def play_disturbances(target: TimelineTarget, timeline: Timeline) -> bool:
     """Play a timeline up to its last disturbance. Return whether all were possible."""
     target.begin(timeline.opening)
+    target.plan_order(timeline.order)
     if target.is_abandoned:
         return False
     for point, disturbance in timeline.disturbances:

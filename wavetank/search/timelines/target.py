@@ -6,7 +6,7 @@ from collections.abc import Callable, Hashable, Iterable, Sequence
 from typing import Any
 
 from wavetank.core.extensions import is_user_invariant
-from wavetank.core.runs.fair_schedule import FairSchedule
+from wavetank.core.runs.fair_schedule import FairSchedule, StepOrder
 from wavetank.core.runs.run import Run
 from wavetank.core.runs.step_cache import StepCache
 from wavetank.invariants.checker import Checker
@@ -133,6 +133,9 @@ class TimelineTarget:
     def rule_choices(self) -> Sequence[RuleChoice]:
         """Return a first call of each own rule that can be called now."""
         return ()
+
+    def plan_order(self, order: StepOrder) -> None:
+        """Learn the order of the steps after the last disturbance, if a call includes those."""
 
     def is_decided(self) -> bool:
         """Return whether it checks only calls, and has made them all."""

@@ -224,7 +224,7 @@ class PlaceList:
         if place.when is When.BEFORE:
             self._state_before_call = state
         events = self._add(place, call, state).interruptions
-        if kills_client or (may_kill and self._is_new_kill()):
+        if kills_client or (may_kill and (self._is_new_kill() or self._hides_effects(place))):
             events.append(Interruption.KILL)
 
     def note_end_of_call(self, call: int, seconds: int) -> None:
@@ -272,6 +272,11 @@ class PlaceList:
         old_state, old_attributes = self._last_kill
         state, attributes = self._last_kill = self._snapshot()
         return state is not old_state or not is_same_snapshot(old_attributes, attributes)
+
+    def _hides_effects(self, place: Place) -> bool:
+        """Return whether the code before a call may have changed a fixture or a mock server."""
+        outlives_kill = self._options.has_fixtures or bool(self._execution.allowed_addresses)
+        return outlives_kill and place.when is When.BEFORE
 
     def _actions_at(self, place: Place, state: Any) -> list[Action]:
         """The model has one client of etcdctl, so another user's command would take its answer."""

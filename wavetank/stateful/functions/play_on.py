@@ -37,6 +37,8 @@ def play_on(execution: Execution[Any], rule_run: RuleRun, line: SourceLine) -> N
     """Come to rest with the faults in place. That is one more call, which can get faults too."""
     __tracebackhide__ = True
     rule_run.enter(Stage.PLAY_ON)
+    if execution.definitions.kind is MachineKind.CLUSTER:
+        execution.time.schedule.order = execution.order_after_function
     with _running_loops(rule_run), _as_call(rule_run, AFTER_FUNCTION, line):
         rule_run.log.state_after_function = execution.run.state
         _come_to_rest(execution, rule_run)

@@ -12,6 +12,7 @@ from hypothesis.errors import UnsatisfiedAssumption
 from hypothesis.stateful import Bundle
 
 from wavetank.core.algorithms.round_robin import interleave
+from wavetank.core.runs.fair_schedule import StepOrder
 from wavetank.core.runs.run import Run
 from wavetank.core.runs.step_cache import StepCache
 from wavetank.core.traces.places import Injection
@@ -134,6 +135,9 @@ class MachineTimelineTarget(TimelineTarget):
     def shown_in_calls(self) -> frozenset[Hashable]:
         logs = (span.log for span in self._execution.spans if span.log is not None)
         return frozenset().union(*map(shown_calls, logs))
+
+    def plan_order(self, order: StepOrder) -> None:
+        self._execution.order_after_function = order
 
     def is_decided(self) -> bool:
         names = self._definitions.rules.keys() - self._definitions.initializers
