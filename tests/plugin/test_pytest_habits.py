@@ -152,9 +152,11 @@ def test_only_unexpected_failures_are_saved_each_with_its_test(records):
 
 def test_a_trace_replays_faithfully_or_is_skipped(records, tmp_path):
     result = run_pytest_in_fork(tmp_path, "traces")
-    result.assert_outcomes(failed=3, skipped=8)
+    result.assert_outcomes(failed=4, skipped=7)
     result.stdout.fnmatch_lines(["skipped traces/*; run: pytest test_habits.py::test_monkeypatch"])
-    run_tests(tmp_path, HABITS + "Bad.size = 0", "traces").assert_outcomes(passed=3, skipped=8)
+    run_tests(tmp_path, HABITS + "Bad.size = 0", "traces").assert_outcomes(
+        failed=1, passed=3, skipped=7
+    )
 
 
 def test_replay_prints_a_command_that_runs_the_test(records, tmp_path, wavetank):
@@ -172,7 +174,7 @@ def test_replay_prints_a_command_that_runs_the_test(records, tmp_path, wavetank)
 def test_a_trace_follows_a_later_xfail_mark(records, tmp_path, condition, xfailed):
     source = HABITS.replace("= Bad.TestCase", f"= pytest.mark.xfail({condition})(Bad.TestCase)")
     result = run_tests(tmp_path, source, "traces")
-    result.assert_outcomes(failed=3 - xfailed, xfailed=xfailed, skipped=8)
+    result.assert_outcomes(failed=4 - xfailed, xfailed=xfailed, skipped=7)
 
 
 def test_notes_and_labelled_draws_are_shown(failed):

@@ -91,7 +91,7 @@ def test_a_failed_plain_test_prints_its_steps_and_saves_a_trace(tmp_path, capsys
     ]
     assert [name.split()[0] for name in saved["objects_read"]] == ["Deployment", "Pod"]
 
-    run_pytest_in_fork(tmp_path, "-q", "traces").assert_outcomes(skipped=1)
+    run_pytest_in_fork(tmp_path, "-q", "traces").assert_outcomes(failed=1)
     capsys.readouterr()
     assert main(["replay", str(path)]) == 3
     output = capsys.readouterr().out

@@ -14,6 +14,7 @@ from wavetank.cli.options import (
     warn_if_unsaved,
 )
 from wavetank.cli.terminal import print_lines, print_result
+from wavetank.cli.through_tests import outcome_of, replayed_through_tests
 from wavetank.core.defects.bank import put_back
 from wavetank.core.errors import BadInput
 from wavetank.core.traces.controllers import only_needed_controllers
@@ -24,6 +25,7 @@ from wavetank.core.traces.replay import (
     reject_real_trace,
     replay,
 )
+from wavetank.core.traces.replay_jobs import Replayed
 from wavetank.core.traces.saving import save_traces
 from wavetank.core.traces.shrinking import is_cut_short, shrink_model_trace
 from wavetank.core.traces.trace import Trace
@@ -34,7 +36,7 @@ from wavetank.report.terminal import format_counterexample
 EPILOG = """\
 examples:
   wavetank shrink traces/FILE.json      Save a shorter trace next to the original
-  wavetank shrink traces/FILE.json --with test_shop.py      The same for a machine's trace
+  wavetank shrink traces/FILE.json --with test_shop.py      The same for a test's trace
 
 exit codes: 1 the shrunk trace still violates its invariant, 2 bad input or no violation
 """
@@ -45,20 +47,27 @@ def register_command(commands: Any) -> None:
     parser = add_command(commands, "shrink", run, epilog=EPILOG)
     parser.add_argument("file", type=Path, metavar="FILE", help="Shrink this trace")
     add_format_option(parser)
-    add_extension_option(parser, takes_tests=True)
+    add_extension_option(parser, runs_tests=True)
 
 
 def run(options: argparse.Namespace) -> int:
     """Shrink the trace, print it and save it next to the original."""
-    trace = read_trace(options.file)
-    with only_needed_controllers(trace):
-        return _shrink_and_save(trace, options)
+    with replayed_through_tests([options.file], options.extensions, shrinks=True) as outcomes:
+        through_test = outcome_of(options.file, outcomes)
+        trace = through_test.trace if through_test else read_trace(options.file)
+        with only_needed_controllers(trace):
+            return _shrink_and_save(trace, through_test, options)
 
 
-def _shrink_and_save(trace: Trace, options: argparse.Namespace) -> int:
+def _shrink_and_save(
+    trace: Trace, through_test: Replayed | None, options: argparse.Namespace
+) -> int:
     reject_real_trace(trace, "shrunk further")
-    reject_plain_test_trace(trace)
-    outcome = replay(trace)
+    if through_test is None:
+        reject_plain_test_trace(trace)
+    outcome = through_test.result if through_test else replay(trace)
+    if outcome.outcome == "unchecked":
+        raise BadInput(f"{options.file}: cannot shrink, because {outcome.why}")
     if outcome.outcome != "same":
         raise BadInput(
             f"{options.file}: cannot shrink, because it no longer fails: "
@@ -67,7 +76,11 @@ def _shrink_and_save(trace: Trace, options: argparse.Namespace) -> int:
     if outcome.is_extended:
         advice = "run its test again" if trace.machine else "run `wavetank replay --rebase` on it"
         raise BadInput(f"{options.file}: cannot shrink, because it now needs more steps; {advice}")
-    short, interrupted = _shrink_trace(outcome.variant or trace)
+    if through_test is None:
+        short, interrupted = _shrink_trace(outcome.variant or trace)
+    else:
+        short = through_test.shrunk or trace  # each step of a plain test is its own code
+        interrupted = False
     shorter = len(short.actions) < len(trace.actions)
     is_changed = trace_name(short) != trace_name(trace)
     kept = save_traces((short,), options.file.parent if is_changed else None)

@@ -3,13 +3,14 @@
 A trace with a defect becomes two tests: it must violate its recorded invariant with the defect
 injected, and pass without it. A trace of a known anomaly must violate its invariant on the
 unmodified model. Any other trace of the unmodified model is an open counterexample, and fails until
-the invariant holds. One that needs its pytest test is skipped: that is the regression test.
+the invariant holds. ``trace_copies.py`` replaces the item of a trace that needs its pytest test.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -37,12 +38,14 @@ from wavetank.core.traces.replay import (
     run_enabled_steps,
     why_unchecked,
 )
+from wavetank.core.traces.saved_tests import saved_test
 from wavetank.core.traces.saving import save_traces
 from wavetank.core.traces.trace import Trace
 from wavetank.core.traces.trace_file import read_trace
 from wavetank.invariants.invariant import Kind
 from wavetank.invariants.plurals import format_count
-from wavetank.plugin.project import failed_imports, find_test, import_in_stages
+from wavetank.plugin.collected import find_test
+from wavetank.plugin.project import failed_imports, import_in_stages
 from wavetank.plugin.real import format_real_confirmation
 from wavetank.plugin.settings import is_brief
 from wavetank.plugin.trace_origins import expects_failure
@@ -100,13 +103,11 @@ class TraceFile(pytest.File):
             yield TraceItem.from_parent(self, name="is_readable", error=error)
             return
         invariant = trace.invariant
-        if trace.required_test:
+        if trace.required_test and saved_test(trace.machine, trace.driver) is None:
             item = TraceItem.from_parent(self, name=f"{invariant}_holds_now", trace=trace)
-            reason = escape_output(why_unchecked(trace))
-            item.user_properties.append(("wavetank hunt", f"skipped {self.nodeid}: {reason}"))
-            item.add_marker(pytest.mark.skip(reason=reason))
+            item.skip_as_unchecked()
             yield item
-        elif defect is None:
+        elif defect is None or trace.plain_test:
             yield TraceItem.from_parent(self, name=f"{invariant}_holds_now", trace=trace)
         elif isinstance(defect, Anomaly):
             name = f"{invariant}_breaks_as_in_reality"
@@ -165,7 +166,7 @@ class TraceItem(_Item):
     """A test that replays a trace, with or without its defect.
 
     - ``clean``: replay it without the defect, and expect the invariant to hold.
-    - ``error``: why the file cannot be read. ``trace`` is then None.
+    - ``error``: why the file cannot be read or replayed. ``trace`` is then None.
     """
 
     def __init__(
@@ -177,38 +178,57 @@ class TraceItem(_Item):
         **kwargs: Any,
     ) -> None:
         super().__init__(**kwargs)
-        self.trace, self.clean, self.error = trace, clean, error
+        self.trace = trace
+        self.clean = clean
+        self.error = error
+
+    def skip_as_unchecked(self) -> None:
+        """Skip a trace whose test runs the machine itself. That test is the regression test."""
+        assert self.trace is not None and self.parent is not None
+        reason = escape_output(why_unchecked(self.trace))
+        self.user_properties.append(("wavetank hunt", f"skipped {self.parent.nodeid}: {reason}"))
+        self.add_marker(pytest.mark.skip(reason=reason))
+
+    def fail_with(self, error: BadInput) -> None:
+        """Report this error in place of a replay."""
+        self.trace = None
+        self.error = error
 
     def setup(self) -> None:
         """Expect a failure if the trace's test has since been marked as an expected failure."""
-        if self.trace is not None and self.trace.machine and self.trace.defect is None:
-            test = find_test(self.session, self.trace.machine.saved_by)
+        record = self.trace.machine if self.trace and self.trace.defect is None else None
+        if record is not None and record.saved_by:
+            test = find_test(self.session, record.saved_by)
             if test is not None and expects_failure(test):
                 reason = f"{test.nodeid} is expected to fail"
                 self.add_marker(pytest.mark.xfail(reason=reason, strict=False))
 
     def runtest(self) -> None:
         """Replay the trace and check the result."""
+        self.check()
+
+    def check(self, machine: Any = None, test_file: Path | None = None) -> None:
+        """Do that on the ``machine`` that its test has provided, if the trace needs that test."""
         if self.trace is None:
             raise UnexpectedResult(str(self.error))
         with only_needed_controllers(self.trace):
-            self._check(self.trace)
+            self._check(self.trace, machine, test_file)
 
-    def _check(self, trace: Trace) -> None:
+    def _check(self, trace: Trace, machine: Any, test_file: Path | None) -> None:
         defect = _defect_shown_by(trace)
         if self.clean:
-            outcome = replay_without_defect(trace)
+            outcome = replay_without_defect(trace, machine)
             if outcome is not None and outcome.outcome != "holds":
                 raise UnexpectedResult(_format_failure(trace, outcome.why))
             return
-        outcome = replay(trace)
+        outcome = replay(trace, machine)
         trace = outcome.explained(trace)
         if defect is None and outcome.outcome == "corrected":
             self.warn(TraceDrift(f"{self.path.name}: {outcome.why}. {CORRECTED_TRACE_ADVICE}"))
             pytest.skip(outcome.why)
         if defect is None:
             try:
-                _assert_counterexample_fixed(self.path, trace, outcome, self.config)
+                _assert_counterexample_fixed(self.path, trace, outcome, self.config, test_file)
             except UnexpectedResult as report:  # --pdb gets the frames of the failed check
                 raise report.with_traceback(getattr(outcome.error, "__traceback__", None)) from None
         elif outcome.outcome != "same":
@@ -227,7 +247,7 @@ class TraceItem(_Item):
 
 
 def _assert_counterexample_fixed(
-    path: Path, trace: Trace, outcome: ReplayResult, config: pytest.Config
+    path: Path, trace: Trace, outcome: ReplayResult, config: pytest.Config, test_file: Path | None
 ) -> None:
     """Fail unless a trace without an injected bug holds now."""
     is_stale = outcome.outcome == "not_enabled" and trace.machine is None
@@ -257,7 +277,7 @@ def _assert_counterexample_fixed(
             f"{path.name} was saved for {trace.invariant}, but fails differently now:",
             f"  {outcome.why}",
             *(f"  {line}" for line in evidence if line not in outcome.why),
-            f"To see the saved steps, run: {replay_command(trace, path)}",
+            f"To see the saved steps, run: {replay_command(trace, path, test_file=test_file)}",
         ]
         raise UnexpectedResult("\n".join(lines))
     if outcome.outcome != "holds":
@@ -398,8 +418,11 @@ def save_counterexample(item: pytest.Item, trace: Trace, folder: Path | None) ->
         item.user_properties.append(("wavetank hunt", result.complaint))
     for path in result.saved:
         shown = path.relative_to(Path.cwd()) if path.is_relative_to(Path.cwd()) else path
-        relative = replay_command(trace, path, item.config.invocation_params.dir)
-        entry = (str(shown), with_brief(replay_command(trace, path), relative))
+        test_file = item.path if saved_test(trace.machine, trace.driver) else None
+        command = partial(replay_command, trace, path, test_file=test_file)
+        entry = (str(shown), with_brief(command(), command(item.config.invocation_params.dir)))
         item.user_properties.append(("wavetank trace", entry))
+        if (without_test := replay_command(trace, path)) != command():  # for ``show``
+            item.user_properties.append(("wavetank trace without test", (str(shown), without_test)))
         return path
     return None

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
+from copy import copy
 from typing import Any
 
 import pytest
@@ -99,3 +100,40 @@ def own_finalizers(
     finally:
         del vars(item)["addfinalizer"]
         stash.update(before | stash)
+
+
+# Replays.
+
+
+def collect_unfiltered(collector: pytest.Collector) -> pytest.CollectReport:
+    """Collect a node as pytest does, but without the filters of ``--last-failed``."""
+    plugins = collector.config.pluginmanager
+    filters = filter(None, map(plugins.get_plugin, ("lfplugin-collwrapper", "lfplugin-collskip")))
+    collect = plugins.subset_hook_caller("pytest_make_collect_report", list(filters))
+    collector.ihook.pytest_collectstart(collector=collector)
+    report: pytest.CollectReport = collect(collector=collector)
+    return report
+
+
+def copy_test(test: pytest.Function) -> pytest.Function:
+    """Return another item for a test that has not run. It has its own fixtures and reports."""
+    item = copy(test)
+    item.stash = item._store = pytest.Stash()
+    item.stash._storage.update(test.stash._storage)
+    item.keywords = type(test.keywords)(item)  # type: ignore[call-arg]
+    item.keywords.update(test.keywords)
+    item.own_markers = list(test.own_markers)
+    item.extra_keyword_matches = set(test.extra_keyword_matches)
+    item.user_properties = list(test.user_properties)
+    item._report_sections = []
+    vars(item).pop("location", None)
+    if test.cls is not None:
+        forget_fixtures(item)
+    item._initrequest()
+    return item
+
+
+def take_id(item: pytest.Item, other: pytest.Item) -> None:
+    """Give a test the ID of another."""
+    name = "_id" if hasattr(other, "_id") else "_nodeid"  # before pytest 9.2
+    setattr(item, name, getattr(other, name))

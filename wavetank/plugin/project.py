@@ -6,6 +6,7 @@ decides what is imported.
 The modules are only imported, and plugins do not hear of the nodes that lead to them. Collecting
 them too would harm pytest's own collection: fixtures belong to the first node that is collected for
 their file, and a generator gives its parameters only once. ``--last-failed`` would also hide some.
+``collected.py`` collects tests once pytest's own collection is over.
 """
 
 from __future__ import annotations
@@ -19,17 +20,18 @@ from unittest import SkipTest
 import pytest
 from attrs import define, field
 
+from wavetank.plugin.collected import is_in_test_paths, is_selected
+
 
 @define
 class _Project:
-    """The ``modules`` that were imported, the files that ``failed``, and the modules' ``tests``.
+    """The ``modules`` that were imported, and the files that ``failed``.
 
     ``stages`` counts the stages of :func:`import_in_stages` that are done.
     """
 
     modules: dict[Path, pytest.Module] = field(factory=dict)
     failed: list[Path] = field(factory=list)
-    tests: dict[Path, list[pytest.Item]] = field(factory=dict)
     stages: int = 0
 
 
@@ -47,7 +49,7 @@ def import_in_stages(session: pytest.Session) -> Iterator[None]:
     A module that is not selected also cannot take the name of one that is.
     """
     project = _project_of(session)
-    for is_wanted in (_is_selected, _is_in_test_paths)[project.stages :]:
+    for is_wanted in (is_selected, is_in_test_paths)[project.stages :]:
         yield
         top = pytest.Dir.from_parent(session, path=session.config.rootpath)
         _import_tree(project, top, partial(is_wanted, session))
@@ -57,34 +59,6 @@ def import_in_stages(session: pytest.Session) -> Iterator[None]:
 def failed_imports(session: pytest.Session) -> list[str]:
     """Return the names of the modules and folders that could not be imported."""
     return [each.name for each in _project_of(session).failed]
-
-
-def find_test(session: pytest.Session, nodeid: str) -> pytest.Item | None:
-    """Return a test of this session, or of the modules that were imported for its traces.
-
-    Call it only after pytest's own collection.
-    """
-    if test := next((each for each in session.items if each.nodeid == nodeid), None):
-        return test
-    project = _project_of(session)
-    for path, module in project.modules.items():
-        if nodeid.startswith(f"{module.nodeid}::"):
-            if path not in project.tests:
-                project.tests[path] = list(_collect_tests(module))
-            names = nodeid, nodeid.partition("[")[0]  # it lacks the parameters of conftest.py
-            return next((each for each in project.tests[path] if each.nodeid in names), None)
-    return None
-
-
-def _is_selected(session: pytest.Session, path: Path) -> bool:
-    is_above = session.isinitpath(path, with_parents=True)
-    return is_above or any(map(session.isinitpath, path.parents))
-
-
-def _is_in_test_paths(session: pytest.Session, path: Path) -> bool:
-    config = session.config
-    roots = [root for each in config.getini("testpaths") for root in config.rootpath.glob(each)]
-    return not roots or any(path.is_relative_to(e) or e.is_relative_to(path) for e in roots)
 
 
 def _import_tree(
@@ -110,14 +84,6 @@ def _import_module(project: _Project, module: pytest.Module) -> None:
             project.modules[module.path] = module
     except Exception, pytest.fail.Exception:
         project.failed.append(module.path)
-
-
-def _collect_tests(collector: pytest.Collector) -> Iterator[pytest.Item]:
-    for child in _collect_unnoticed(collector).result:
-        if isinstance(child, pytest.Item):
-            yield child
-        else:
-            yield from _collect_tests(child)
 
 
 def _collect_unnoticed(collector: pytest.Collector) -> pytest.CollectReport:

@@ -20,6 +20,7 @@ MAX_TESTS_OF_SUMMARY = 5
 
 _SUMMARIES = ("wavetank hunt", "wavetank plain test")
 _TRACE = "wavetank trace"
+_VIEW = "wavetank trace without test"
 _FOOTER = "(-v shows the full report, and -vv the Python traceback)"
 
 
@@ -93,9 +94,10 @@ def _full_lines(reports: list[Any], verbosity: int) -> list[str]:
     properties = [each for report in reports for each in report.user_properties]
     lines, plain = ([value for name, value in properties if name == each] for each in _SUMMARIES)
     lines += _group_by_assumptions(plain) if plain and verbosity <= 0 else plain
+    views = dict(value for name, value in properties if name == _VIEW)
     for path, command in sorted({value for name, value in properties if name == _TRACE}):
         lines += [f"saved {path}", f"  replay: {command}"]
-        lines.append(f"  view:   {command.replace(' replay ', ' show ', 1)}")
+        lines.append(f"  view:   {views.get(path, command).replace(' replay ', ' show ', 1)}")
     return lines
 
 

@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from wavetank.plugin.settings import get_setting
+from wavetank.plugin.trace_origins import REPLAY_KEY
 
 TRACE_FORMAT_MARKER = '"format": "wavetank trace"'
 """The field that identifies a trace, as wavetank writes it."""
@@ -21,6 +22,11 @@ def trace_folder_of(config: pytest.Config) -> Path | None:
     """Return the directory for saved counterexamples, or None if saving is disabled."""
     name = get_setting(config, "save") or "traces"
     return None if name == "no" else config.rootpath / name
+
+
+def trace_folder_for(item: pytest.Item) -> Path | None:
+    """Return the directory for a test's counterexamples. One that replays a trace saves none."""
+    return None if REPLAY_KEY in item.stash else trace_folder_of(item.config)
 
 
 def is_trace_file(path: Path) -> bool:

@@ -1,7 +1,7 @@
 """Links a machine's trace to its pytest test, and decides whether a replay needs that test.
 
 A replay constructs the class as importing its file leaves it. If the test has run something else,
-the result of a replay would say nothing about the test.
+that replay would say nothing about the test, so the trace has to replay through the test.
 """
 
 from __future__ import annotations
@@ -16,6 +16,7 @@ from wavetank.plugin import private_api
 
 if TYPE_CHECKING:
     from wavetank.core.traces.trace import Trace
+    from wavetank.plugin.replays import Replay
     from wavetank.stateful.traces.machine_inputs import Input
 
 _PASSIVE_FIXTURES = ("capsys", "capfd", "caplog", "recwarn", "record_property", "pytestconfig")
@@ -23,6 +24,9 @@ _PASSIVE_FIXTURES = ("capsys", "capfd", "caplog", "recwarn", "record_property", 
 
 _FOLDER_FIXTURES = ("tmp_path", "tmp_path_factory", "tmpdir")
 """These are passive too, unless the test changes the working directory."""
+
+REPLAY_KEY: pytest.StashKey[Replay] = pytest.StashKey()
+"""On the copy of a test that replays a trace."""
 
 _INPUTS_KEY = pytest.StashKey[dict[type, list["Input"]]]()
 _REASONS_KEY = pytest.StashKey[dict[str, str]]()
@@ -65,6 +69,8 @@ def with_origin(item: pytest.Item, trace: Trace) -> Trace:
     from attrs import evolve
 
     record = trace.machine
+    if record is not None and trace.plain_test and REPLAY_KEY in item.stash:
+        return evolve(trace, machine=evolve(record, test=item.stash[REPLAY_KEY].test.nodeid))
     if record is None or trace.plain_test or not isinstance(item, pytest.Function):
         return trace
     reason = record.needs_test or item.stash.get(_REASONS_KEY, {}).get(record.name, "")

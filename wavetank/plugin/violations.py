@@ -26,8 +26,8 @@ from wavetank.plugin.items import format_with_headline, report_deviation_impact,
 from wavetank.plugin.real import format_real_confirmation
 from wavetank.plugin.settings import is_brief
 from wavetank.plugin.tank_fixture import is_searched
-from wavetank.plugin.trace_files import trace_folder_of
-from wavetank.plugin.trace_origins import with_origin
+from wavetank.plugin.trace_files import trace_folder_for
+from wavetank.plugin.trace_origins import REPLAY_KEY, with_origin
 from wavetank.report.explanation.failures import explain_trace
 from wavetank.report.terminal import brief_trace, format_explanation, format_failed_check
 from wavetank.stateful.runtime.callers import NotSimulated
@@ -85,7 +85,7 @@ def _describe_internal(error: BaseException) -> str:
 
 def save_and_summarize(item: pytest.Item, trace: Trace) -> str:
     """Save the counterexample of a test that is still running. Return its cause and its file."""
-    result = save_traces((with_origin(item, trace),), trace_folder_of(item.config))
+    result = save_traces((with_origin(item, trace),), trace_folder_for(item))
     if is_brief(item.config):
         trace = brief_trace(trace)
     cause = [*format_failed_check(trace, "  "), *format_explanation(trace, "  ")]
@@ -139,8 +139,10 @@ def _save_and_format(item: pytest.Item, violation: Any) -> str:
 def _save_and_format_trace(
     item: pytest.Item, trace: Trace, *, has_searched_on: bool = False
 ) -> str:
-    folder = trace_folder_of(item.config)
+    folder = trace_folder_for(item)
     trace = with_origin(item, trace)
+    if REPLAY_KEY in item.stash:
+        item.stash[REPLAY_KEY].failures.append(trace)
     save_counterexample(item, trace, folder)
     wants_impact = not has_searched_on and _wants_impact_search(trace)
     impact_lines = report_deviation_impact(item, trace, folder) if wants_impact else []

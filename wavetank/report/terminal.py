@@ -350,10 +350,13 @@ def format_loop(verdict: RecoveryResult[Any]) -> list[str]:
     return [f"    repeats: {each}" for each in collapse_repeats(a.sentence() for a in loop)]
 
 
-def replay_command(trace: Trace, path: Path, folder: Path | None = None) -> str:
+def replay_command(
+    trace: Trace, path: Path, folder: Path | None = None, *, test_file: Path | None = None
+) -> str:
     """Return the shell command that replays a saved trace from ``folder``, or from any directory.
 
-    It includes the extension files that the trace needs, by the paths from which they were loaded.
+    It includes the extension files that the trace needs, by the paths from which they were loaded,
+    and the ``test_file`` if the trace replays through a test.
     """
 
     def shown(file: Path) -> str:
@@ -363,7 +366,11 @@ def replay_command(trace: Trace, path: Path, folder: Path | None = None) -> str:
     argv = ["wavetank", "replay", shown(path.resolve())]
     for name, _ in needed_extensions(trace.made_by):
         file = (loaded.get(name) or Extension.of(name)).path
+        if test_file and trace.machine and name == trace.machine.file:
+            continue  # the test is in that file, or imports it
         argv += ["--with", name if file is None else shown(file)]
+    if test_file:
+        argv += ["--with", shown(test_file.resolve())]
     return " ".join(map(quote_argument, argv))
 
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+from contextvars import ContextVar
 from functools import wraps
 from typing import TYPE_CHECKING, Any
 
@@ -16,6 +18,11 @@ from wavetank.stateful.options.machine_options import read_option
 if TYPE_CHECKING:
     from wavetank.stateful.base import MachineClass
 
+REPLAY_IN_PLACE: ContextVar[Callable[[MachineClass], bool] | None] = ContextVar(
+    "replay_in_place", default=None
+)
+"""Replays a trace in place of the search, and returns whether the trace is of that class."""
+
 
 def new_test_case(machine: MachineClass, stock_case: Any) -> type:
     """Return a subclass of the test case that Hypothesis has made for a machine."""
@@ -28,6 +35,8 @@ def new_test_case(machine: MachineClass, stock_case: Any) -> type:
 
         @wraps(stock_case.runTest)  # with the marks by which Hypothesis's tools know their tests
         def runTest(self) -> None:  # noqa: N802
+            if (replay := REPLAY_IN_PLACE.get()) and replay(machine):
+                return
             from wavetank.stateful.runner import run_machine_test  # a replay needs no search
 
             run_machine_test(machine, for_machine(self.settings))

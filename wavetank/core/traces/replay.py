@@ -1,8 +1,8 @@
 """Replays a trace and reports whether it still reproduces.
 
 A step that is no longer possible is skipped. The result names such steps, and the first one whose
-state differs from the saved digest. The trace of a plain test has no verdict: its steps are
-replayed, but its assertion is code of the test.
+state differs from the saved digest. A trace that needs its pytest test has no verdict without it:
+its steps are replayed, but its assertion is code of the test.
 """
 
 from __future__ import annotations
@@ -62,6 +62,7 @@ from wavetank.core.traces.machines import (
     renamed_machines,
 )
 from wavetank.core.traces.record import build_trace
+from wavetank.core.traces.saved_tests import saved_test
 from wavetank.core.traces.targets import Candidate, TargetSearch, search_targets
 from wavetank.core.traces.trace import Section, Trace
 from wavetank.core.traces.trace_file import needed_extensions, needs_users_code
@@ -82,7 +83,7 @@ class ReplayResult:
       ``holds``, ``not_enabled`` (no violation, but a needed step is impossible), ``corrected`` (a
       correction of the model has removed the violation), ``undecided`` (the saved steps hold, but
       there are too many variants to try, or a branch leaves its invariant unchecked), or
-      ``unchecked`` (the steps of a plain test were replayed).
+      ``unchecked`` (the steps were replayed without the test that the trace needs).
     - ``step``: the step at which that was seen, counted from 1.
     - ``why``: a description of the outcome.
     - ``findings``: the violations.
@@ -159,7 +160,7 @@ def invariants_to_check(trace: Trace, model: Model[Any], *, only: bool) -> tuple
     return invariants
 
 
-def replay(trace: Trace) -> ReplayResult:
+def replay(trace: Trace, machine: Any = None) -> ReplayResult:
     """Replay a trace with its defect injected, and check whether its invariant is still violated.
 
     If that invariant holds, the trace is replayed with all invariants. The recovery then lasts
@@ -169,16 +170,19 @@ def replay(trace: Trace) -> ReplayResult:
     nodes, pods, zones, hosts and members.
 
     A trace of a Hypothesis machine is replayed on that class, with its present manifests, if the
-    class is loaded. Raises ``BadInput`` if the class is needed and is not loaded.
+    class is loaded. Raises ``BadInput`` if the class is needed and is not loaded. A trace that
+    needs its pytest test is checked only on the ``machine`` that this test provides.
     """
     with (
         only_needed_controllers(trace),
         put_back(defect_of(trace)),
         hang_watchdog(_watchdog_interval(trace)),
     ):
-        if trace.required_test:
-            return _replay_plain_test(trace)
-        if (machine := machine_of(trace)) is not None:
+        if machine is None and trace.required_test:
+            return _replay_without_test(trace)
+        if machine is not None and not trace.is_own_check:  # the trace was read without its test
+            lookup_invariant(model_named(trace.model), trace.invariant, trace.defect or "")
+        if (machine := machine or machine_of(trace)) is not None:
             result: ReplayResult = machine.replay_trace(trace)
             return _with_drift(trace, result) if trace.earlier_release else result
         result = _with_other_targets(trace, _replay_on_model(trace))
@@ -291,7 +295,7 @@ def as_corrected(trace: Trace, result: ReplayResult) -> ReplayResult:
     return attrs.evolve(result, outcome="corrected", why=why, is_partial=False)
 
 
-def _replay_plain_test(trace: Trace) -> ReplayResult:
+def _replay_without_test(trace: Trace) -> ReplayResult:
     result = _replay(trace, only=True)
     if result.outcome != "holds":
         return result
@@ -303,16 +307,22 @@ def why_unchecked(trace: Trace) -> str:
     why = "only the test can check its assertion"
     if trace.machine is not None and trace.machine.needs_test:
         why += f", because it {trace.machine.needs_test}"
+    if saved := saved_test(trace.machine, trace.driver):
+        why += f"; add --with {quote_argument(str(saved.file))}, or"
+        return f"{why} run: pytest {quote_argument(saved.nodeid)}"
     return f"{why}; run: pytest {quote_argument(trace.required_test)}"
 
 
 def reject_plain_test_trace(trace: Trace) -> None:
     """Raise ``BadInput`` if the trace needs its test, where its failure must be checked."""
-    if trace.required_test:
-        raise BadInput(
-            f"only the test {trace.required_test} can check the assertion of this trace; "
-            "`wavetank replay` and `wavetank show` display its steps"
-        )
+    if not trace.required_test:
+        return
+    advice = "`wavetank replay` and `wavetank show` display its steps"
+    if saved := saved_test(trace.machine, trace.driver):
+        advice = f"`wavetank replay` and `wavetank shrink` run that test with --with {saved.file}"
+    raise BadInput(
+        f"only the test {trace.required_test} can check the assertion of this trace; {advice}"
+    )
 
 
 def machine_of(trace: Trace) -> Any:
@@ -335,17 +345,18 @@ def _watchdog_interval(trace: Trace) -> float:
     return KNOWN_HANG_TIMEOUT if trace.invariant == NO_STEP_HANGS.name else HANG_TIMEOUT
 
 
-def replay_without_defect(trace: Trace) -> ReplayResult | None:
+def replay_without_defect(trace: Trace, machine: Any = None) -> ReplayResult | None:
     """Replay a trace without its defect; it should hold. Returns None if it shows no defect.
 
     Steps that are not enabled are skipped, because the clean model may never have sent a message.
     """
     defect = defect_of(trace)
     has_no_violation = trace.verdict == "held"
-    if defect is None or isinstance(defect, Anomaly) or trace.required_test or has_no_violation:
+    lacks_test = machine is None and bool(trace.required_test)
+    if defect is None or isinstance(defect, Anomaly) or lacks_test or has_no_violation:
         return None
     if trace.is_own_check:
-        result: ReplayResult = machine_of(trace).replay_trace(trace)
+        result: ReplayResult = (machine or machine_of(trace)).replay_trace(trace)
         if result.findings:
             return ReplayResult("other", result.step, f"it is violated as well: {result.why}")
         if result.outcome == "undecided":

@@ -259,7 +259,7 @@ class Trace:
     @property
     def required_test(self) -> str:
         """The pytest ID of the test without which the failure cannot be checked, or ""."""
-        if self.machine is not None and self.machine.needs_test:
+        if self.machine is not None and (self.machine.needs_test or self.driver == FUNCTION_DRIVER):
             return self.machine.saved_by
         return self.plain_test
 

@@ -1,0 +1,39 @@
+"""What ``wavetank replay`` and ``shrink`` ask of a pytest session, and what they get back."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from attrs import field, frozen
+
+from wavetank.core.errors import BadInput
+from wavetank.core.traces.replay import ReplayResult
+from wavetank.core.traces.trace import Trace
+
+
+@frozen
+class Replayed:
+    """A ``trace`` and the ``result`` of its replay.
+
+    - ``without_defect``: the result without the trace's injected bug, if it has one.
+    - ``shrunk``: its shortest form, if the job asks for that and the trace still fails.
+    """
+
+    trace: Trace
+    result: ReplayResult
+    without_defect: ReplayResult | None = None
+    shrunk: Trace | None = None
+
+
+@frozen(eq=False)
+class ReplayJob:
+    """Replay ``traces`` through their tests, which must be in ``test_files``.
+
+    The command passes it to ``pytest.main`` as a plugin, and the session adds the ``outcomes``.
+    A trace gets none if its test turns out to run the machine by other means than a ``TestCase``.
+    """
+
+    traces: tuple[Path, ...]
+    test_files: tuple[Path, ...]
+    shrinks: bool
+    outcomes: dict[Path, Replayed | BadInput] = field(factory=dict)
