@@ -221,4 +221,5 @@ def _varied(timelines: Iterable[Timeline]) -> list[Timeline]:
 
 
 def _hits_nodes(timeline: Timeline) -> bool:
-    return any(hasattr(each, "node") or hasattr(each, "zone") for _, each in timeline.disturbances)
+    events = (*(each for _, each in timeline.disturbances), *timeline.injected())
+    return any(hasattr(each, "node") or hasattr(each, "zone") for each in events)

@@ -31,7 +31,7 @@ from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.deadlines.timers import has_cluster_changed
 from wavetank.model.evolve import evolve
 from wavetank.model.grouping import group_by, group_pairs
-from wavetank.model.interface import Action
+from wavetank.model.interface import Action, Row
 from wavetank.search.timelines.disturbances import disturbance_rules, possible_disturbances
 from wavetank.search.timelines.injection_points import control_plane_roles
 from wavetank.search.timelines.inside_rules import Event, InjectionGroup, LineEvent
@@ -41,6 +41,7 @@ from wavetank.stateful.calls.rule_log import RuleLog
 from wavetank.stateful.calls.target_roles import TargetRoles
 from wavetank.stateful.options.definitions import MachineKind
 from wavetank.stateful.options.rule_options import RuleOptions
+from wavetank.stateful.user_code.call_sites import AFTER_FUNCTION
 from wavetank.stateful.user_code.snapshots import copy_containers, is_same_snapshot
 
 if TYPE_CHECKING:
@@ -71,6 +72,28 @@ def early_repairs(
     return [each for each in repairs if outages.held[each] in faults]
 
 
+def _injectable_rules(execution: Execution[Any], options: RuleOptions) -> list[Row[Any]]:
+    has_users = options.is_procedure and execution.options.user_operations
+    return [each for each in disturbance_rules(execution.setup.start) if each.fault or has_users]
+
+
+def singles_after_function(
+    execution: Execution[Any], options: RuleOptions, log: RuleLog
+) -> list[Injection]:
+    """Return each fault and operation for the moment at which a test function has returned.
+
+    They stand for the single disturbances of a machine, which are played under all assumptions.
+    """
+    if log.state_after_function is None:
+        return []
+    possible = possible_disturbances(
+        _injectable_rules(execution, options), log.state_after_function
+    )
+    select = execution.setup.select
+    place = Place(AFTER_FUNCTION, 1, When.BEFORE)
+    return [Injection(place, each) for each in (possible if select is None else select(possible))]
+
+
 @define
 class _Moment:
     """The ``state`` at a place, and the index of its ``call``. Its actions are listed on demand."""
@@ -86,8 +109,7 @@ class PlaceList:
 
     def __init__(self, execution: Execution[Any], options: RuleOptions, log: RuleLog) -> None:
         self._execution = execution
-        has_users = options.is_procedure and execution.options.user_operations
-        self._rows = [e for e in disturbance_rules(execution.setup.start) if e.fault or has_users]
+        self._rows = _injectable_rules(execution, options)
         self._options = options
         self._log = log
         self._start = execution.run.state
@@ -136,6 +158,11 @@ class PlaceList:
             keys = key_injections(places, self._log.records, self._roles)
             groups += grouped(line, places, [] if self._log.injected else list(keys))
         return sorted(groups, key=lambda each: each.place.when is not When.DURING)
+
+    def is_single(self, place: Place) -> bool:
+        """Return whether :func:`singles_after_function` has the injections of a place."""
+        is_first = place.call == AFTER_FUNCTION and not self._log.injected
+        return is_first and self._found[place].state is self._log.state_after_function
 
     def _candidates(self, rule: str) -> Iterator[tuple[LineEvent, Candidates]]:
         """Places share equal events and equal tuples of them, since a pool has many of both."""

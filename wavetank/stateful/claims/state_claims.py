@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from annotationlib import Format
 from collections.abc import Callable
 from inspect import iscoroutinefunction, isgeneratorfunction, signature, unwrap
 from typing import TYPE_CHECKING, Any
@@ -47,7 +48,7 @@ class StateClaim(Claim):
         if iscoroutinefunction(self.function) or isgeneratorfunction(self.function):
             raise BadInput(f"{place}: claim: {self._name} would never run; remove async and yield")
         try:
-            signature(self.function).bind(None)
+            signature(self.function, annotation_format=Format.STRING).bind(None)
         except TypeError:
             raise BadInput(
                 f"{place}: claim: {self._name} must take one argument, the state"

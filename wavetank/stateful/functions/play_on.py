@@ -38,6 +38,7 @@ def play_on(execution: Execution[Any], rule_run: RuleRun, line: SourceLine) -> N
     __tracebackhide__ = True
     rule_run.enter(Stage.PLAY_ON)
     with _running_loops(rule_run), _as_call(rule_run, AFTER_FUNCTION, line):
+        rule_run.log.state_after_function = execution.run.state
         _come_to_rest(execution, rule_run)
 
 
