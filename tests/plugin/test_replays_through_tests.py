@@ -252,6 +252,46 @@ def test_a_claim_that_is_no_longer_made_fails(project, wavetank):
     assert message in done.stderr
 
 
+SERVICES = """
+import pytest
+from wavetank.stateful import requests_succeed
+
+@pytest.mark.tank("app.yaml", vary=())
+def test_scale(tank):
+    tank.claim(requests_succeed("web", within=1))
+    tank.claim(requests_succeed("api", within=1))
+    tank.kubectl.scale("web", 0)
+    tank.run_for(5)
+"""
+
+WORKLOAD = """
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: NAME}
+spec:
+  selector: {matchLabels: {app: NAME}}
+  template:
+    metadata: {labels: {app: NAME}}
+    spec: {containers: [{name: app, image: "app:1"}]}
+---
+apiVersion: v1
+kind: Service
+metadata: {name: NAME}
+spec: {selector: {app: NAME}, ports: [{port: 80}]}
+"""
+
+
+def test_the_claim_about_another_service_does_not_stand_in(tmp_path):
+    manifests = "".join(WORKLOAD.replace("NAME", each) for each in ("web", "api"))
+    files = {"pytest.ini": FILES["pytest.ini"], "app.yaml": manifests, "test_scale.py": SERVICES}
+    write(tmp_path, files)
+    run_pytest_in_fork(tmp_path).assert_outcomes(failed=1)
+    replace(tmp_path / "test_scale.py", 'tank.claim(requests_succeed("web", within=1))', "pass")
+    result = run_pytest_in_fork(tmp_path, "traces")
+    result.stdout.fnmatch_lines(["test_scale does not make the claim requests_succeed any more*"])
+
+
 @pytest.mark.parametrize("folder", ["api", "build", "../outside"])
 def test_a_trace_selects_no_other_code(failed, tmp_path, wavetank, folder):
     """pytest does not enter ``build``."""
