@@ -432,3 +432,13 @@ def test_a_test_that_cannot_run_is_no_pass(project, wavetank, file, old, new, co
     done = wavetank("replay", trace_of(project, "test_value"), "--with", "verify/test_functions.py")
     assert done.returncode == code
     assert message in done.stdout + done.stderr
+
+
+def test_an_internal_error_in_the_test_is_reported_as_one(project, wavetank):
+    bug = "from wavetank.stateful.clients import etcd_client\netcd_client.is_serializable = None\n"
+    write(project, {"verify/conftest.py": CONFTEST + bug})
+    trace = trace_of(project, "self_control")
+    (project / "repaired").touch()
+    done = wavetank("replay", trace, "--with", "verify/test_functions.py")
+    assert done.returncode == 70
+    assert "a bug in wavetank" in done.stderr

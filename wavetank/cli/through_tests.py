@@ -22,7 +22,7 @@ from wavetank.core.traces.replay_jobs import Replayed, ReplayJob
 from wavetank.core.traces.saved_tests import SavedTest
 from wavetank.core.traces.trace_file import read_saved_test
 
-type Outcomes = Mapping[Path, Replayed | BadInput]
+type Outcomes = Mapping[Path, Replayed | BaseException]
 
 _TEST_FILE_PATTERNS = ("test_*.py", "*_test.py")
 _CONFTEST = "conftest.py"
@@ -48,9 +48,9 @@ def replayed_through_tests(
 
 
 def outcome_of(path: Path, outcomes: Outcomes) -> Replayed | None:
-    """Return the outcome of a trace, if it has gone through its test. Raises its ``BadInput``."""
+    """Return the outcome of a trace, if it has gone through its test. Raises its error."""
     outcome = outcomes.get(path)
-    if isinstance(outcome, BadInput):
+    if isinstance(outcome, BaseException):
         raise outcome
     return outcome
 

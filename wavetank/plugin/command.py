@@ -14,7 +14,8 @@ import pytest
 from attrs import evolve
 
 from wavetank.core.defects.bank import put_back
-from wavetank.core.errors import BadInput, errors_at
+from wavetank.core.errors import BadInput, InternalError, errors_at
+from wavetank.core.runs.internal_errors import is_internal_error
 from wavetank.core.traces.controllers import only_needed_controllers
 from wavetank.core.traces.machines import placeholder_invariant
 from wavetank.core.traces.replay import ReplayResult, defect_of, replay, replay_without_defect
@@ -108,7 +109,7 @@ class _Session:
                 trace = read_trace(path)
                 with errors_at(str(path), BadInput):
                     replayed = self._replay(trace)
-            except BadInput as error:
+            except (Exception, InternalError) as error:  # the command reports it
                 self._job.outcomes[path] = error
             else:
                 if replayed is not None:
@@ -171,11 +172,11 @@ def _failure_of_test(saved: Trace, found: Trace) -> Replayed:
 
 
 def _without_verdict(trace: Trace, test: pytest.Function, error: BaseException) -> Replayed:
-    """Return the result of a skipped test. Raises ``BadInput`` for any other exception."""
+    """Return the result of a skipped test. Any other exception is an error."""
     if isinstance(error, pytest.skip.Exception):
         why = f"{test.nodeid} is skipped: {error}"
         return Replayed(trace, ReplayResult("unchecked", len(trace.actions), why))
-    if isinstance(error, BadInput):
+    if isinstance(error, BadInput) or is_internal_error(error):
         raise error
     if isinstance(error, pytest.FixtureLookupError):
         raise BadInput(f"{test.nodeid}: the fixture {error.argname} cannot be found")

@@ -6,7 +6,6 @@ from pathlib import Path
 
 from attrs import field, frozen
 
-from wavetank.core.errors import BadInput
 from wavetank.core.traces.replay import ReplayResult
 from wavetank.core.traces.trace import Trace
 
@@ -36,4 +35,4 @@ class ReplayJob:
     traces: tuple[Path, ...]
     test_files: tuple[Path, ...]
     shrinks: bool
-    outcomes: dict[Path, Replayed | BadInput] = field(factory=dict)
+    outcomes: dict[Path, Replayed | BaseException] = field(factory=dict)

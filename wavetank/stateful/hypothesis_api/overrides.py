@@ -22,6 +22,11 @@ def require_overridden_methods() -> None:
             reject_hypothesis(name)
 
 
+def release_class(machine: type) -> None:
+    """Remove a class from Hypothesis's cache of rules, which would keep every test's class."""
+    getattr(RuleBasedStateMachine, "_setup_state_per_class", {}).pop(machine, None)
+
+
 def reject_hypothesis(method: str) -> NoReturn:
     """Raise ``BadInput`` because Hypothesis does not call this method."""
     raise BadInput(
