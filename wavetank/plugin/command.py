@@ -79,7 +79,7 @@ class _Session:
         self._job = job
         self._tests: list[pytest.Item] = []
         self._not_collected: list[str] = []
-        self._error: BaseException | None = None
+        self._errors: list[BaseException] = []
 
     def pytest_itemcollected(self, item: pytest.Item) -> None:
         """Keep a test, even if an option or a hook deselects it."""
@@ -95,10 +95,10 @@ class _Session:
 
     @pytest.hookimpl(wrapper=True)
     def pytest_runtest_makereport(self, call: pytest.CallInfo[None]) -> Generator[None, Any, Any]:
-        """Keep the first exception of a test. That of a ``TestCase`` is known only afterwards."""
+        """Keep the exceptions of a test. That of a ``TestCase`` is known only afterwards."""
         report = yield
-        if call.excinfo is not None and self._error is None:
-            self._error = call.excinfo.value
+        if call.excinfo is not None:
+            self._errors.append(call.excinfo.value)
         return report
 
     @pytest.hookimpl(tryfirst=True)
@@ -134,7 +134,7 @@ class _Session:
             replays.append(self._replay_on(machine, trace, test))
 
         copy = Replay(test, trace, work)
-        self._error = None
+        self._errors.clear()
         test.config.hook.pytest_runtest_protocol(item=copy.item, nextitem=None)
         if test.session.shouldfail or test.session.shouldstop:
             raise KeyboardInterrupt
@@ -142,8 +142,8 @@ class _Session:
             return not_held[0]
         if copy.failures:
             return _failure_of_test(trace, copy.failures[0])
-        if self._error is not None:
-            return _without_verdict(trace, test, self._error)
+        if self._errors:
+            return _without_verdict(trace, test, self._errors[0])
         passes = ReplayResult("holds", len(trace.actions), f"{test.nodeid} passes now")
         return replays[0] if replays else Replayed(trace, passes)
 
