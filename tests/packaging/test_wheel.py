@@ -153,7 +153,7 @@ def test_plugin_imports_nothing_heavy_in_an_unrelated_run(site: Path, project: P
         *("core.settings.jobs", "core.settings.model_checks"),
         *("plugin", "plugin.interrupts", "plugin.patch_file", "plugin.plugin", "plugin.progress"),
         *("plugin.real_clusters", "plugin.safe_reports", "plugin.settings", "plugin.summary"),
-        *("plugin.trace_files", "plugin.trace_origins"),
+        *("plugin.fixture_values", "plugin.trace_files", "plugin.trace_origins"),
         *("report", "report.patch_file", "search", "search.hunts", "version"),
     )
     ours = ["wavetank", *(f"wavetank.{each}" for each in sorted(modules))]
