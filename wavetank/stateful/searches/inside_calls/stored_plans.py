@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from typing import Any
 
@@ -14,6 +15,7 @@ from wavetank.stateful.context.case_failures import CaseFailure, SearchFailure
 from wavetank.stateful.context.machine_test import MachineTest
 from wavetank.stateful.execution.scripts import MachineScript, RuleInvocation
 from wavetank.stateful.execution.step_runners import UncachedStepRunner
+from wavetank.stateful.hypothesis_api.strategy_values import example_records, sampled_from_values
 from wavetank.stateful.searches.inside_calls.plans import Call, Injections, Part, Plan
 from wavetank.stateful.searches.inside_calls.player import replay
 from wavetank.stateful.traces.rule_arguments import (
@@ -30,7 +32,7 @@ def case_of(plan: Plan) -> Any:
     script = plan.as_script()
     if isinstance(script.start, UncachedStepRunner):  # real components take its steps
         return None
-    entries = [_encode(model, type(machine).__module__, each) for each in script.entries]
+    entries = [_encode(machine._wavetank_test, model, each) for each in script.entries]
     if None in entries:
         return None
     return {
@@ -71,14 +73,28 @@ def _decode_start(model: Model[Any], data: dict[str, Any]) -> Any:
     return Assumptions.from_words(data["assumptions"]) if data else None
 
 
-def _encode(model: Model[Any], home: str, entry: Action | RuleInvocation) -> Any:
+def _encode(test: MachineTest, model: Model[Any], entry: Action | RuleInvocation) -> Any:
     if isinstance(entry, Action):
         return {"action": encode_actions(model, (entry,))}
-    arguments = dump_arguments(entry.arguments, home)
+    positions = dict(_listed_positions(test.definitions.rules[entry.rule].arguments, entry))
+    unlisted = {name: each for name, each in entry.arguments.items() if name not in positions}
+    arguments = dump_arguments(unlisted, test.machine.__module__)
     if arguments is None:
         return None
     call = encode_call(model, RuleChoice(entry.rule, inside=entry.inside))
-    return {"call": call, "arguments": arguments, "number": entry.number}
+    return {"call": call, "arguments": arguments, "positions": positions, "number": entry.number}
+
+
+def _listed_positions(
+    strategies: Mapping[str, Any], call: RuleInvocation
+) -> Iterator[tuple[str, int]]:
+    """Yield the index of each string that a ``sampled_from`` lists, since it may be a password."""
+    for name, record in call.arguments.items():
+        if type(record) in (str, bytes):
+            for index, value in enumerate(sampled_from_values(strategies.get(name)) or ()):
+                if type(value) is type(record) and value == record:
+                    yield name, index
+                    break
 
 
 def _decode(test: MachineTest, model: Model[Any], data: Any) -> Action | RuleInvocation:
@@ -88,4 +104,10 @@ def _decode(test: MachineTest, model: Model[Any], data: Any) -> Action | RuleInv
     if call.rule not in test.definitions.rules:
         raise LookupError(call.rule)
     arguments = load_arguments(data["arguments"], test.machine.__module__)
-    return RuleInvocation(call.rule, arguments, call.inside, data["number"])
+    strategies = test.definitions.rules[call.rule].arguments
+    for name, index in data["positions"].items():
+        if sampled_from_values(strategies[name]) is None:
+            raise LookupError(name)
+        arguments[name] = example_records(strategies[name])[index]
+    in_order = {name: arguments[name] for name in strategies if name in arguments}
+    return RuleInvocation(call.rule, in_order, call.inside, data["number"])
