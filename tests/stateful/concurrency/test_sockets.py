@@ -35,6 +35,7 @@ from wavetank import KubeConfig
 from wavetank.core.errors import BadInput
 from wavetank.stateful.calls.concurrency import peers, runtime
 from wavetank.stateful.guard.simulated_address import server_port
+from wavetank.stateful.module_state.packages import PACKAGES
 from wavetank.stateful.user_code.call_sites import CallName
 
 pytestmark = pytest.mark.slow
@@ -204,6 +205,7 @@ def test_a_socket_that_a_run_leaves_open_is_freed_without_a_warning(reserved):
 
     sockets = weakref.WeakSet()
     summary_of(go)
+    PACKAGES.refresh()  # as the next test does: a library's snapshot may have one run's patches
     gc.collect()
     assert len(sockets) <= 1
 
