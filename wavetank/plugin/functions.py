@@ -12,7 +12,7 @@ import shutil
 from collections.abc import Callable, Mapping
 from contextlib import ExitStack
 from functools import partial, wraps
-from inspect import isasyncgenfunction, iscoroutinefunction, isgeneratorfunction
+from inspect import isasyncgenfunction, iscoroutinefunction, isgeneratorfunction, ismethod
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any, cast
@@ -23,9 +23,9 @@ import pytest
 from wavetank.core.errors import BadInput
 from wavetank.plugin import private_api
 from wavetank.plugin.tank_fixture import (
+    FIXTURE_ERROR_KEY,
     LATE_FIXTURE_KEY,
     MACHINE_KEY,
-    SET_UP_ERROR_KEY,
     TANK,
     LateFixture,
 )
@@ -56,8 +56,9 @@ class _Runs:
         self._function = item.function
         definitions = private_api.fixture_definitions(item)
         self._fixtures = [each for overrides in definitions.values() for each in overrides]
-        self._wider = [name for name, each in definitions.items() if each[-1].scope != "function"]
-        self._late: set[str] = set()
+        known = (name for name in item.fixturenames if name in definitions)
+        self._wider = [name for name in known if definitions[name][-1].scope != "function"]
+        self._bound: tuple[object, ...] = ()
         self._teardown = ExitStack()
         self._folders: dict[int, Path] = {}
         self._test: SearchedFunction
@@ -69,9 +70,8 @@ class _Runs:
         __tracebackhide__ = True
         item = self._item
         private_api.forget_fixtures(item)  # a plugin may run a failed test again
-        self._late.clear()
-        if SET_UP_ERROR_KEY in item.stash:
-            del item.stash[SET_UP_ERROR_KEY]
+        if FIXTURE_ERROR_KEY in item.stash:
+            del item.stash[FIXTURE_ERROR_KEY]
         values = [private_api.set_up_fixture(item, name) for name in self._wider]
         try:
             self._test = self._describe(values)
@@ -104,17 +104,32 @@ class _Runs:
     def _options(self) -> dict[str, Any]:
         """Return those of the module, the class and the function. The closest mark wins."""
         options: dict[str, Any] = {}
-        for mark in reversed(list(self._item.iter_markers(TANK))):
+        item = self._item
+        marks = (each for node in item.listchain() for each in node.own_markers)
+        for mark in (each for each in marks if each.name == TANK):
             if len(mark.args) > 1 or (mark.args and isinstance(mark.args[0], type)):
                 raise BadInput(f"{MARK} takes only manifests by position; name the other options")
             options |= dict(zip(["manifests"], mark.args, strict=False)) | dict(mark.kwargs)
+        parameters = item.callspec.params if hasattr(item, "callspec") else {}
+        if TANK in parameters and len(private_api.fixture_definitions(item)[TANK]) == 1:
+            options["manifests"] = parameters[TANK]  # with indirect=True, as for tank_cluster
         return options
 
     def _require_supported(self) -> None:
         item = self._item
         if item.cls is not None and issubclass(item.cls, TestCase):
             raise BadInput("tank needs a test function, or a class that is no unittest.TestCase")
-        if self._shares_loop and self._test.options.get("restart_after") is not None:
+        if hasattr(getattr(self._function, "__wrapped__", None), "hypothesis"):
+            raise BadInput("a decorator above @given would not apply; put it below @given")
+        subtests = private_api.fixture_definitions(item).get("subtests", ())
+        if subtests and not _is_users(subtests[-1]):
+            raise BadInput("subtests would hide its failures from the search; use parametrize")
+        may_be_killed = self._test.options.get("restart_after") is not None
+        if may_be_killed and hasattr(inner_test(self._function), "patchings"):
+            raise BadInput(
+                "a kill would leave @mock.patch half done; with restart_after, patch in a fixture"
+            )
+        if may_be_killed and self._shares_loop:
             raise BadInput(
                 "restart_after cannot kill a test that shares its event loop with asynchronous "
                 "fixtures; create the asynchronous clients in the test, and prepare the cluster "
@@ -140,31 +155,25 @@ class _Runs:
             try:
                 return self._work(self._test)
             except BadInput, LateFixture:
-                if LATE_FIXTURE_KEY not in stash and SET_UP_ERROR_KEY not in stash:
+                if LATE_FIXTURE_KEY not in stash and FIXTURE_ERROR_KEY not in stash:
                     raise
             if LATE_FIXTURE_KEY not in stash:
-                raise stash[SET_UP_ERROR_KEY]
+                raise stash[FIXTURE_ERROR_KEY]
             self._set_up_late_fixture(stash[LATE_FIXTURE_KEY])
 
-    def _set_up_late_fixture(self, name: str) -> None:
-        """No argument has shown that the test needs it, as with ``getfixturevalue``."""
+    def _set_up_late_fixture(self, fixture: pytest.FixtureDef[Any]) -> None:
+        """No argument has shown that the test needs it, as when a narrower one overrides it."""
         __tracebackhide__ = True
         item = self._item
         del item.stash[LATE_FIXTURE_KEY]
-        if name.endswith("_scoped_runner"):  # the event loop of pytest-asyncio
+        if fixture.argname.endswith("_scoped_runner"):  # the event loop of pytest-asyncio
             raise BadInput(
                 f"{item.name} uses an event loop that outlasts it, but each run needs its own; "
                 'set loop_scope="function" for the test and its asynchronous fixtures'
             )
-        if name in self._late:
-            raise BadInput(
-                f"the fixture {name} overrides one with a wider scope; make that one an argument "
-                "of the test under another name, so that it is set up before the search"
-            )
-        self._late.add(name)
         pop_totals()
         private_api.forget_fixtures(item)
-        private_api.set_up_fixture(item, name)
+        private_api.set_up_definition(item, fixture)
 
     # One run.
 
@@ -181,6 +190,7 @@ class _Runs:
         if "caplog" in item.fixturenames:
             caplog: Any = private_api.set_up_fixture(item, "caplog")
             caplog.clear()
+        self._bound = (item.obj.__self__,) if ismethod(item.obj) else ()
         self._set_up_folder()
         self._item_class.setup(item)
 
@@ -197,9 +207,9 @@ class _Runs:
                 patches.setattr(pytest.TempPathFactory, "mktemp", lambda *_, **__: folder)
             self._folders[os.getpid()] = cast("Path", private_api.set_up_fixture(item, "tmp_path"))
 
-    def note_set_up_error(self, error: BaseException) -> None:
+    def note_fixture_error(self, error: BaseException) -> None:
         """Keep it for :meth:`run_test`."""
-        self._item.stash[SET_UP_ERROR_KEY] = error
+        self._item.stash[FIXTURE_ERROR_KEY] = error
 
     @property
     def _item_class(self) -> type[pytest.Function]:
@@ -210,9 +220,8 @@ class _Runs:
         """Call the function."""
         __tracebackhide__ = True
         item = self._item
-        bound = () if item.instance is None else (item.instance,)
         if hasattr(self._function, "hypothesis"):
-            item.obj = _with_arguments(inner_test(self._function), bound, arguments)
+            item.obj = _with_arguments(inner_test(self._function), self._bound, arguments)
         if self._is_async and not self._shares_loop:
             _skip_unless_asyncio(item.funcargs.get("anyio_backend", "asyncio"))
             asyncio.run(item.obj(**private_api.fixture_arguments(item)))

@@ -52,6 +52,15 @@ def set_up_fixture(item: pytest.Function, name: str) -> object:
     return item._request.getfixturevalue(name)
 
 
+def set_up_definition(item: pytest.Function, fixture: pytest.FixtureDef[Any]) -> None:
+    """Set up one of a test's fixtures, and not those that override it."""
+    name = fixture.argname
+    known = list(fixture_definitions(item).get(name, ()))
+    if fixture in known:
+        item._request._arg2fixturedefs[name] = known[: known.index(fixture) + 1]
+    set_up_fixture(item, name)
+
+
 def forget_fixtures(item: pytest.Function) -> None:
     """Let a test ask for its fixtures again. A method also gets a new ``self``."""
     vars(item).pop("_instance", None)

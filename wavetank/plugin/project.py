@@ -21,6 +21,7 @@ import pytest
 from attrs import define, field
 
 from wavetank.plugin.collected import is_in_test_paths, is_selected
+from wavetank.plugin.real_clusters import default_cluster_for_import
 
 
 @define
@@ -79,7 +80,7 @@ def _import_tree(
 
 def _import_module(project: _Project, module: pytest.Module) -> None:
     try:
-        with suppress(pytest.skip.Exception, SkipTest):
+        with suppress(pytest.skip.Exception, SkipTest), default_cluster_for_import(module):
             _ = module.obj
             project.modules[module.path] = module
     except Exception, pytest.fail.Exception:

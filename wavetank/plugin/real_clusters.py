@@ -167,10 +167,12 @@ def _names_machine(item: Any) -> bool:
     function = unwrap(getattr(item, "function", None) or len)
     if base is None or not isfunction(function):
         return False
+    from wavetank.core.modules.lazy_imports import imported_value
     from wavetank.invariants.visibility import with_nested_code
 
     names = {name for code in with_nested_code(function.__code__) for name in code.co_names}
     named = [function.__globals__.get(each, sys.modules.get(each)) for each in names]
+    named = list(map(imported_value, named))
     modules = [vars(each) for each in named if type(each) is ModuleType]
     parameters = item.callspec.params.values() if hasattr(item, "callspec") else ()
     values: list[Any] = [

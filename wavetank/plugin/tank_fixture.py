@@ -15,10 +15,10 @@ TANK = "tank"
 MACHINE_KEY = pytest.StashKey[Any]()
 """The value of ``tank``, during a run."""
 
-LATE_FIXTURE_KEY = pytest.StashKey[str]()
-"""The name of a fixture with a wider scope that a run has been the first to request."""
+LATE_FIXTURE_KEY = pytest.StashKey["pytest.FixtureDef[Any]"]()
+"""A fixture with a wider scope that a run has been the first to request."""
 
-SET_UP_ERROR_KEY = pytest.StashKey[BaseException]()
+FIXTURE_ERROR_KEY = pytest.StashKey[BaseException]()
 
 _PLUGIN = "wavetank.plugin.plugin"
 
@@ -82,7 +82,7 @@ class SearchedTests:
             return (yield)
         try:
             if request.scope != "function":
-                self._present.stash[LATE_FIXTURE_KEY] = fixturedef.argname
+                self._present.stash[LATE_FIXTURE_KEY] = fixturedef
                 raise LateFixture
             return (yield)
         except BaseException as error:
@@ -95,9 +95,9 @@ class SearchedTests:
     def pytest_runtest_makereport(
         self, item: pytest.Item, call: pytest.CallInfo[None]
     ) -> Generator[None, Any, Any]:
-        """Mark the failure of a fixture's set-up, although that was a part of the call."""
+        """Mark the failure of a fixture, although that was a part of the call."""
         report = yield
-        error = item.stash.get(SET_UP_ERROR_KEY, None)
+        error = item.stash.get(FIXTURE_ERROR_KEY, None)
         if call.excinfo is not None and call.excinfo.value is error:
             report.wavetank_is_error = True
         return report

@@ -12,6 +12,7 @@ def test_outcomes_and_mistakes(tmp_path):
         tmp_path,
         """
         import unittest
+        from unittest import mock
 
         def test_passed_in_an_empty_cluster(tank: Tank):
             assert isinstance(tank, Tank) and len(tank.state.objects("Node")) == 3
@@ -57,6 +58,34 @@ def test_outcomes_and_mistakes(tmp_path):
             raise RuntimeError("a typo")
 
         def test_error_in_fixture(broken): ...
+
+        @pytest.fixture
+        def exiting(tank):
+            raise SystemExit(0)
+
+        def test_error_exit_in_fixture(exiting): ...
+
+        @pytest.fixture
+        def screenshot(request):
+            yield
+            assert not request.node.rep_call.failed
+
+        def test_error_in_teardown(tank, screenshot): ...
+
+        @pytest.fixture
+        def late_claim(tank):
+            yield
+            tank.claim(lambda state: False, within=30)
+
+        def test_failed_claim_in_teardown(late_claim): ...
+
+        @mock.patch("os.getlogin")
+        @given(st.booleans())
+        def test_error_decorator_above_given(login, tank, flag): ...
+
+        @pytest.mark.tank(restart_after=5)
+        @mock.patch("os.getlogin")
+        def test_error_patch_and_kill(login, tank): ...
 
         @pytest.fixture(scope="module")
         def wide(tank): ...
@@ -159,6 +188,32 @@ def test_marks_merge_and_a_projects_own_fixture_wins(tmp_path):
             def test_failed_of_the_function(self, tank):
                 time.sleep(10)
 
+        @pytest.mark.tank(within=5)
+        class TestShorter(TestDeadlines):
+            test_passed_of_the_class = test_failed_of_the_function = None
+
+            def test_failed_of_the_subclass(self, tank):
+                time.sleep(10)
+
+        @pytest.mark.tank(within=20)
+        @pytest.mark.parametrize("case", [pytest.param(1, marks=pytest.mark.tank(within=5))])
+        def test_failed_of_the_parameter(tank, case):
+            time.sleep(10)
+
+        @pytest.fixture(scope="module")
+        def table():
+            return {"began": time.time()}
+
+        class TestOverride:
+            @pytest.fixture
+            def table(self, tank, table):
+                return dict(table, rows=[])
+
+            def test_passed_in_each_run(self, tank, table):
+                table["rows"].append(1)
+                tank.run_for(1)
+                assert table["rows"] == [1] and table["began"] > time.time()
+
         @pytest.fixture
         def slow(tank):
             time.sleep(60)
@@ -206,6 +261,11 @@ def test_hypothesis_supplies_arguments(tmp_path):
             @given(st.integers(0, 1))
             def test_failed_explicit(self, tank, number):
                 assert isinstance(self, TestExamples) and number != 123456
+
+            @staticmethod
+            @given(st.just(1))
+            def test_passed_static(tank, number):
+                assert number == 1
 
         @settings(max_examples=2)
         def test_passed_only_settings(tank, hits):

@@ -28,6 +28,28 @@ spec:
 """
 
 
+def test_an_interrupt_ends_a_client_that_spins(tmp_path):
+    source = """
+        import signal
+
+        def spin():
+            while True:
+                pass
+
+        @pytest.fixture(scope="module")
+        def interrupt():
+            started = threading.Event()
+            send = lambda: started.wait() and (time.sleep(0.1), os.kill(pid, signal.SIGINT))
+            pid = os.getpid()
+            threading.Thread(target=send, daemon=True).start()
+            return started
+
+        def test_spins(tank, interrupt):
+            tank.concurrently(lambda: (interrupt.set(), spin()), pause=0)
+        """
+    assert "KeyboardInterrupt" in run_project(tmp_path, source).output
+
+
 def test_fixtures_meet_no_injection_and_survive_a_kill(tmp_path):
     session = run_project(
         tmp_path,
@@ -129,6 +151,26 @@ def test_fixtures_meet_no_injection_and_survive_a_kill(tmp_path):
                 core.patch_namespaced_config_map("hits", "default", {"data": {"n": "1"}})
             assert len(charges) == 1
 
+        HANDLED = []
+
+        @pytest.fixture
+        def controller(tank):
+            def handle():
+                time.sleep(1)
+                HANDLED.append(1)
+                time.sleep(1000)
+
+            threading.Thread(target=handle, daemon=True).start()
+
+        @pytest.mark.tank(restart_after=5)
+        def test_passed_a_fixtures_thread_keeps_its_memory(tank, hits, controller):
+            time.sleep(2)
+            tank.kubectl.patch("configmap/hits", {"data": {"n": "1"}})
+            assert HANDLED == [1]
+
+        def test_passed_its_thread_ends_before_the_teardown(tank, mocked):
+            threading.Thread(target=lambda: (time.sleep(3), notify())).start()
+
         def test_passed_no_finally_block_has_lost_its_mock():
             assert not NOTIFIED
         """,
@@ -211,6 +253,31 @@ def test_a_claim_holds_from_its_line_until_the_cluster_is_at_rest(tmp_path):
 
         def test_failed_no_bool(tank):
             tank.claim(lambda state: state.serving_pods("web"))
+
+        def test_failed_none_is_no_verdict(tank):
+            def is_zero(state):
+                found = state.get("ConfigMap", "hits")
+                return found and found.data["n"] == "0"
+
+            tank.claim(is_zero)
+
+        @pytest.mark.parametrize("claim", [requests_succeed("web")])
+        def test_passed_claim_as_parameter(tank, claim):
+            tank.kubectl.scale("web", 0)
+            tank.run_for(60)
+            tank.kubectl.scale("web", 1)
+            assert tank.kubectl.rollout_status("web")
+            tank.run_for(10)
+            tank.claim(claim)
+
+        def test_failed_race_after_the_function(tank, hits):
+            for _ in range(2):
+                threading.Thread(target=lambda: (time.sleep(1), add_one(tank)), daemon=True).start()
+            tank.claim(lambda state: state.get("ConfigMap", "hits").data["n"] == "2", within=30)
+
+        def test_failed_slow_thread(tank, hits):
+            tank.claim(lambda state: state.get("ConfigMap", "hits").data["n"] == "0")
+            threading.Thread(target=lambda: (time.sleep(300), add_one(tank))).start()
 
         def test_failed_forgotten(tank):
             requests_succeed("web")

@@ -28,15 +28,42 @@ def forcing_exit(frames: Sequence[FrameType], error: BaseException) -> Iterator[
             finalize(frame.f_trace, watch, frame)
             sys.settrace(lambda *_: None)
 
-    for each in frames:
-        watch(each)
+    with tracing_all_greenlets():
+        for each in frames:
+            watch(each)
+        try:
+            yield
+        finally:
+            is_active = False
+            for each in frames:
+                each.f_trace = None
+            sys.settrace(outer)
+
+
+@contextmanager
+def tracing_all_greenlets() -> Iterator[None]:
+    """Let the block install a trace or a profile function, although greenlets are suspended.
+
+    Python prepares only the running frames for such a function, and crashes if an exception reaches
+    one of the others. Each change of the profile function prepares the running frames again.
+    """
+    if (greenlet := sys.modules.get("greenlet")) is None:
+        yield
+        return
+
+    def prepare_frames(event: str, greenlets: object) -> None:
+        profile = sys.getprofile()
+        if profile is None or callable(profile):
+            sys.setprofile(None if profile else lambda *_: None)
+            sys.setprofile(profile)
+        if outer is not None:
+            outer(event, greenlets)
+
+    outer = greenlet.settrace(prepare_frames)
     try:
         yield
     finally:
-        is_active = False
-        for each in frames:
-            each.f_trace = None
-        sys.settrace(outer)
+        greenlet.settrace(outer)
 
 
 def _raise_on_line(error: BaseException, frame: FrameType, event: str, _: object) -> None:

@@ -20,7 +20,7 @@ from itertools import takewhile
 from traceback import walk_stack
 from types import FrameType
 
-from wavetank.core.interrupts.forced_exit import forcing_exit
+from wavetank.core.interrupts.forced_exit import forcing_exit, tracing_all_greenlets
 
 MAX_POSTPONED_CALLS = 20_000
 """The calls in which a ``with`` block may be entered or left before an interrupt is raised."""
@@ -53,6 +53,7 @@ class _Watch(ExitStack):
         self._catches: Counter[FrameType] = Counter()
         self._outer_hook = sys.unraisablehook
         self._outer_profile = sys.getprofile()
+        self.enter_context(tracing_all_greenlets())
         self.callback(self._remove_hooks)
         sys.unraisablehook = self._on_ignored
         sys.setprofile(self._on_event)

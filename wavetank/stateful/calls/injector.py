@@ -65,8 +65,8 @@ class Injector:
 
     @property
     def is_idle(self) -> bool:
-        """Whether it is before or after a test function. Tasks then keep their usual order."""
-        return self._rule_run.stage is not Stage.FUNCTION
+        """Whether fixtures are being set up or torn down. Tasks then keep their usual order."""
+        return self._rule_run.stage is Stage.FIXTURES
 
     @property
     def _call(self) -> PresentCall | None:

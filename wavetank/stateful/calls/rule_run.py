@@ -118,7 +118,7 @@ class RuleRun:
         self._options = options
         self._running = execution.running
         self.began: int = execution.time.clock
-        self.stage = Stage.FUNCTION
+        self.stage: Stage = Stage.FUNCTION
         self._stage_began = self.began
         self._first_step = len(execution.run.actions)
         self.call: PresentCall | None = None

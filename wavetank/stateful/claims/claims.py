@@ -80,6 +80,11 @@ class Claim:
         """The name of its invariant, unless the user gives it one."""
         return repr(self).partition("(")[0]
 
+    @property
+    def identity(self) -> str:
+        """What is equal for the same claim in two runs."""
+        return repr(self)
+
     def mark_used(self) -> None:
         """Record that the claim is checked, or that its misuse has been reported."""
         self.is_used = True

@@ -2,16 +2,22 @@
 
 from __future__ import annotations
 
-from annotationlib import Format
+import ast
+import linecache
 from collections.abc import Callable
-from inspect import iscoroutinefunction, isgeneratorfunction, signature, unwrap
+from functools import cache, partial
+from inspect import Parameter, Signature, iscoroutinefunction, isgeneratorfunction, unwrap
+from types import CodeType
 from typing import TYPE_CHECKING, Any
 
 from hypothesis.stateful import invariant
 
 from wavetank.core.errors import BadInput
+from wavetank.model.signatures import signature
 from wavetank.stateful.claims.claims import Claim
 from wavetank.stateful.claims.own_invariants import within_seconds
+from wavetank.stateful.user_code.assertions import is_check
+from wavetank.stateful.user_code.user_source import function_at
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine
@@ -29,7 +35,7 @@ class StateClaim(Claim):
     def __init__(self, function: Callable[[Any], object], within: int | None) -> None:
         self.function = function
         self.within = within
-        name = str(getattr(function, "__name__", ""))
+        name = str(getattr(_innermost(function), "__name__", ""))
         self._name = name if name.isidentifier() else UNNAMED
         super().__init__(within)
         self.mark_used()
@@ -37,6 +43,11 @@ class StateClaim(Claim):
 
     def __repr__(self) -> str:
         return f"{self._name}({'' if self.within is None else f'within={self.within}'})"
+
+    @property
+    def identity(self) -> str:
+        """Two lambdas have the same name, so it has the line that makes the claim."""
+        return f"{self!r} {linecache.getline(*self._source).strip()}"
 
     def _require_valid(self) -> None:
         place = self._source.position()
@@ -48,7 +59,7 @@ class StateClaim(Claim):
         if iscoroutinefunction(self.function) or isgeneratorfunction(self.function):
             raise BadInput(f"{place}: claim: {self._name} would never run; remove async and yield")
         try:
-            signature(self.function, annotation_format=Format.STRING).bind(None)
+            signature(self.function).bind(None)
         except TypeError:
             raise BadInput(
                 f"{place}: claim: {self._name} must take one argument, the state"
@@ -60,7 +71,7 @@ class StateClaim(Claim):
         result = self.function(state)
         if result is False:
             raise AssertionError(f"{self._source} is false")
-        if result is not True and (result is not None or self._name == UNNAMED):
+        if result is not True and (result is not None or _returns_value(self.function)):
             raise BadInput(
                 f"{self._source.position()}: claim: {self._name} returned {result!r:.60}; it must "
                 "assert, or return True or False"
@@ -80,7 +91,28 @@ class StateClaim(Claim):
         check.__name__ = name
         check.__qualname__ = f"{owner.__qualname__}.{name}"
         check.__module__ = owner.__module__
-        check.__doc__ = self.function.__doc__ if self._name != UNNAMED else None
-        vars(check)["__wrapped__"] = unwrap(self.function)  # reports name its lines and queries
-        vars(check)["__signature__"] = signature(check, follow_wrapped=False)
+        check.__doc__ = _innermost(self.function).__doc__ if self._name != UNNAMED else None
+        vars(check)["__wrapped__"] = _innermost(self.function)  # reports name its lines and queries
+        vars(check)["__signature__"] = Signature(
+            [Parameter("machine", Parameter.POSITIONAL_OR_KEYWORD)]
+        )
         return invariant()(check if self.within is None else within_seconds(self.within)(check))
+
+
+def _innermost(function: Callable[..., Any]) -> Callable[..., Any]:
+    return _innermost(function.func) if isinstance(function, partial) else unwrap(function)
+
+
+def _returns_value(function: Callable[..., Any]) -> bool:
+    """Return whether a function gives its verdict as a result, so that None is none."""
+    code = getattr(_innermost(function), "__code__", None)
+    return code is not None and _has_only_results(code)
+
+
+@cache
+def _has_only_results(code: CodeType) -> bool:
+    if (definition := function_at(code.co_filename, code.co_firstlineno)) is None:
+        return code.co_name == "<lambda>"
+    nodes = list(ast.walk(definition))
+    has_result = any(isinstance(each, ast.Return) and each.value for each in nodes)
+    return has_result and not any(map(is_check, nodes))

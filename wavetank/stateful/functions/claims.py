@@ -37,8 +37,8 @@ class KnownClaims:
         kind = f"{claim.kind}_claim" if claim.kind in taken else claim.kind
         earlier[kind] += 1
         name = kind if earlier[kind] == 1 else f"{kind}_{earlier[kind]}"
-        variant = f"{name}_{crc32(repr(claim).encode()):08x}"  # as for a drawn argument
-        if variant == self._replayed or repr(self._claims.get(name, claim)) != repr(claim):
+        variant = f"{name}_{crc32(claim.identity.encode()):08x}"  # as for a drawn argument
+        if variant == self._replayed or self._claims.get(name, claim).identity != claim.identity:
             name = variant
         self._claims.setdefault(name, claim)
         claim.mark_used()

@@ -17,7 +17,7 @@ class Runs(Protocol):
     def set_up(self, machine: ModelMachine[Any]) -> None:
         """Set up the function-scoped fixtures, with this value for ``tank``."""
 
-    def note_set_up_error(self, error: BaseException) -> None:
+    def note_fixture_error(self, error: BaseException) -> None:
         """Keep the exception of a fixture. That is a mistake, so ``BadInput`` ends the search."""
 
     def call(self, arguments: Mapping[str, Any]) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from functools import partial
 from inspect import Parameter, Signature, unwrap
 from typing import Any
 
@@ -77,7 +78,8 @@ def machine_of(
         "built_in_rules": False,
         "__module__": test.module,
         "__firstlineno__": unwrap(function).__code__.co_firstlineno,
-        "_inputs": (function, *test.inputs),  # for whatever reads the code of a class
+        # This is for whatever reads the code of a class. The claims in a tuple would apply.
+        "_inputs": partial(tuple, (function, *test.inputs)),
         "_wavetank_add_claim": add_claim,
         name: declare_procedure(rule_options, arguments, run),
     }

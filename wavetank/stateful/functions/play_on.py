@@ -25,6 +25,9 @@ QUIET_SECONDS = 120
 QUIET_SECONDS_WITH_FAULTS = 480
 """That time while a fault is in place. The pods of a lost node are evicted after 350 seconds."""
 
+SECONDS_FOR_THREADS = 600
+"""The longest wait for the non-daemon threads that a function has left running."""
+
 SECONDS_PER_LOOK = 60
 
 MAX_SECONDS = 3600
@@ -33,10 +36,17 @@ MAX_SECONDS = 3600
 HEALING = "heal()"
 
 
+def wait_for_threads(rule_run: RuleRun) -> None:
+    """Let those that the function has started do their work, while the fixtures are in place."""
+    __tracebackhide__ = True
+    rule_run.enter(Stage.PLAY_ON)
+    if rule_run.clients is not None:
+        rule_run.clients.lifetimes.wait_for_threads_of_function(SECONDS_FOR_THREADS)
+
+
 def play_on(execution: Execution[Any], rule_run: RuleRun, line: SourceLine) -> None:
     """Come to rest with the faults in place. That is one more call, which can get faults too."""
     __tracebackhide__ = True
-    rule_run.enter(Stage.PLAY_ON)
     if execution.definitions.kind is MachineKind.CLUSTER:
         execution.time.schedule.order = execution.order_after_function
     with _running_loops(rule_run), _as_call(rule_run, AFTER_FUNCTION, line):

@@ -6,7 +6,7 @@ import sys
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from traceback import walk_stack
-from types import CodeType, FunctionType, ModuleType
+from types import CodeType, FrameType, FunctionType, ModuleType
 from typing import Any
 
 from wavetank.core.errors import BadInput
@@ -49,28 +49,32 @@ def fixture_values(*, are_wide: bool) -> list[object]:
     return [value for value, is_wide in found if is_wide == are_wide]
 
 
+def _frames_of_real_threads() -> Iterator[FrameType]:
+    for thread, innermost in sys._current_frames().items():
+        if thread != real_thread_id():
+            yield from (frame for frame, _ in walk_stack(innermost))
+
+
 class Kept:
     """What is kept by now: ``objects`` by identity, and the ``names`` in each module.
 
-    ``threads`` are the real ones that it has looked at.
+    ``threads`` are the real ones that it has looked at. What the code in some other ``frames`` uses
+    is kept like theirs.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, frames: Iterable[FrameType] = ()) -> None:
         self.names: defaultdict[int, set[str]] = defaultdict(set)
         self.threads = set(sys._current_frames())
         marked = (*reachable(_marked), *reachable(fixture_values(are_wide=True)))
         found = [each for each in marked if not issubclass(type(each), type)]
-        found += reachable(self._of_real_threads(), self._used_by)
+        found += reachable(self._used_in((*frames, *_frames_of_real_threads())), self._used_by)
         self.objects = {id(each): each for each in found if type(each) is not ModuleType}
 
-    def _of_real_threads(self) -> Iterator[object]:
-        for thread, innermost in sys._current_frames().items():
-            if thread == real_thread_id():
-                continue
-            for frame, _ in walk_stack(innermost):
-                if frame.f_locals is not frame.f_globals:
-                    yield from list(frame.f_locals.values())
-                    yield from self._named_in(frame.f_code, frame.f_globals)
+    def _used_in(self, frames: Iterable[FrameType]) -> Iterator[object]:
+        for frame in frames:
+            if frame.f_locals is not frame.f_globals:
+                yield from list(frame.f_locals.values())
+                yield from self._named_in(frame.f_code, frame.f_globals)
 
     def _used_by(self, value: Any) -> Iterable[object]:
         """A server reaches the user's objects through the code of its handlers."""

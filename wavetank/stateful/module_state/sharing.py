@@ -126,7 +126,7 @@ def sharing_of_test(
     inner = stack[: stack.index(runner)] if runner in stack else []
     passed = [*attributes, *(value for each in functions for value in _arguments_of(each))]
     passed += filter(_is_tests_own, fixture_values(are_wide=False))
-    created: list[object] = []
+    created = fixture_values(are_wide=False)
     for frame in stack:
         if is_users_file(frame.f_code.co_filename):
             (created if frame in inner else passed).extend(filter(_is_tests_own, _locals_of(frame)))

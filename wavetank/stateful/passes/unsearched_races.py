@@ -32,4 +32,5 @@ def _has_test_case(machine: type, module_of_test: str) -> bool:
         cases = (each for each in members if issubclass(type(each), type))
         if any(getattr(each, "wavetank_machine", None) is machine for each in cases):
             return True
-    return any(_has_test_case(each, module_of_test) for each in type.__subclasses__(machine))
+    subclasses: list[type] = machine.__subclasses__()
+    return any(_has_test_case(each, module_of_test) for each in subclasses)

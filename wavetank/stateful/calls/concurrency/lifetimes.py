@@ -7,11 +7,12 @@ from asyncio import CancelledError
 from collections.abc import Callable, Iterable
 from functools import partial
 from math import inf
+from types import FrameType
 from typing import TYPE_CHECKING, NoReturn
 
 from wavetank.core.interception.thread_state import ThreadState
 from wavetank.stateful.calls.concurrency.hand_overs import has_busy_threads, wake_blocked
-from wavetank.stateful.calls.concurrency.origins import Origin
+from wavetank.stateful.calls.concurrency.origins import Origin, users_frames
 from wavetank.stateful.calls.concurrency.tasks import Task, TaskKind, Wait
 from wavetank.stateful.calls.failure_kinds import is_test_failure
 from wavetank.stateful.calls.processes.exit_handlers import run_exit_handlers
@@ -161,6 +162,22 @@ class Lifetimes:
     def kill_function(self) -> None:
         """End the tasks of a test function, and leave those of its fixtures."""
         self._abandon(lambda: (each for each in self._queue if not each.outlives_function), True)
+
+    def users_frames(self) -> list[FrameType]:
+        """Return those of the user's code in which the threads are suspended."""
+        threads = (each for each in self._queue if each.kind is TaskKind.THREAD and each.has_begun)
+        return [e for each in threads for e in users_frames(each.present_frames(sys._getframe()))]
+
+    def wait_for_threads_of_function(self, seconds: float) -> None:
+        """Let its non-daemon threads end. The teardown of a fixture may have to end them."""
+        __tracebackhide__ = True
+
+        def have_ended() -> bool:
+            own = [each for each in self._queue if not each.serves_fixture]
+            return not has_busy_threads(own, 0, self._scheduler.now)
+
+        if not have_ended():
+            self._scheduler.block(have_ended, seconds)
 
     def abandon_all(self, *, are_killed: bool) -> None:
         """End all tasks."""

@@ -127,7 +127,7 @@ class ProcedureProcess:
                 if self.clients is not None:
                     self.clients.lifetimes.kill_function()
                 self.runtime.release_locks_of(self._rule_run)
-                undo()
+                undo(self.clients.lifetimes.users_frames() if self.clients else ())
                 self.is_killed = False
         self._stopper.raise_if_stopped()
 

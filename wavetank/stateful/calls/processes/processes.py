@@ -8,6 +8,7 @@ from collections.abc import Callable, Container, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from math import inf
 from random import Random
+from types import FrameType
 from typing import Any
 
 from attrs import define, evolve, field
@@ -16,6 +17,7 @@ from wavetank.core.interception.randomness import Randomness
 from wavetank.core.modules.imported_files import file_of_module
 from wavetank.stateful.module_state.discovery import Variable
 from wavetank.stateful.module_state.holders import Holder, VariableHolder, changed_items
+from wavetank.stateful.module_state.kept import Kept
 from wavetank.stateful.module_state.native_holders import TWINNED, LockHolder, PoolHolder
 from wavetank.stateful.module_state.savepoints import Look, ModuleState, Savepoint, forget_tasks
 from wavetank.stateful.module_state.sharing import Sharing
@@ -131,8 +133,13 @@ class Processes:
         self.modules.release(ended)
 
     @contextmanager
-    def killable_part(self, surviving: Callable[[], Sharing]) -> Iterator[Callable[[], None]]:
-        """Yield what undoes the block's changes to the procedure's process, as a kill would."""
+    def killable_part(
+        self, surviving: Callable[[], Sharing]
+    ) -> Iterator[Callable[[Iterable[FrameType]], None]]:
+        """Yield what undoes the block's changes to the procedure's process, as a kill would.
+
+        That leaves what the code in some frames uses, since their threads go on.
+        """
         process = self.procedure
         before = evolve(
             process,
@@ -143,10 +150,15 @@ class Processes:
         self.modules.look(Look.THOROUGH)
         start = self.modules.save(surviving())
 
-        def undo() -> None:
+        def undo(frames: Iterable[FrameType]) -> None:
             self.join()
             process.go_back_to(before)
-            self._undo_changes(start)
+            kept = self.modules.kept
+            self.modules.kept = Kept(frames)
+            try:
+                self._undo_changes(start)
+            finally:
+                self.modules.kept = kept
 
         try:
             yield undo
