@@ -75,9 +75,9 @@ def pages_of_navigation() -> list[str]:
     return re.findall(r"docs/.*\.md", navigation)
 
 
-def test_the_readme_and_the_site_begin_with_the_same_six_pages() -> None:
-    assert pages_of_paths() == pages_of_navigation()[:6]
-    assert {"docs/pytest.md", "docs/traces.md", "docs/invariants.md"} <= set(pages_of_paths())
+def test_the_readme_and_the_site_begin_with_the_same_seven_pages() -> None:
+    assert pages_of_paths() == pages_of_navigation()[:7]
+    assert {"docs/functions.md", "docs/traces.md", "docs/invariants.md"} <= set(pages_of_paths())
 
 
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: page.stem)
