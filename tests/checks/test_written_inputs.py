@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from tests.checks.small_inputs import as_text, container, service, workload
+from tests.checks.written_tests import on_written_machine
 from tests.manifests.repository.layouts import write
 from tests.plugin.test_patch_file import APP
 from tests.support.apart import run_pytest_in_fork
@@ -65,12 +66,13 @@ def test_a_written_test_has_the_inputs_of_check(tank_simulation):
     (path,) = Path().glob("test_*.py")
     assert "MARKER" not in path.read_text()
     written = runpy.run_path(str(path))
-    setup = load_machine_setup(written["Application"])
+    setup = on_written_machine(written, "test_rollout", load_machine_setup)
     (found,) = (each for each in setup.start.config.objects if each.kind == "Deployment")
     assert found.metadata.namespace == "prod"
     assert found.spec.template.spec.containers[0].image.endswith("web:7")
     assert any(each.startswith("not read: k8s/cache.yaml") for each in setup.notes)
-    assert not causes_of(written["Application"])
+    assert not on_written_machine(written, "test_rollout", causes_of)
+    written["APPLICATION"]["manifests"] = Path.cwd()  # or it is relative to this file
     written["test_cold_start"](tank_simulation)
 
 

@@ -1,7 +1,7 @@
-"""``check`` and a machine give the same answer, for every application in the manual and gallery.
+"""``check`` and a test give the same answer, for every application in the manual and gallery.
 
-The machines are those that ``check --write-test`` writes. They play single disturbances in every
-corner of the durations and from every placement, which is more than ``check`` does.
+The tests are those that ``check --write-test`` writes. They play single disturbances in the corners
+of the durations and from every placement, which is more than ``check`` does.
 """
 
 import json
@@ -14,18 +14,14 @@ import yaml
 
 from tests.checks.phases import FIX_TRIALS, HUNT, ask_only, leave_out
 from tests.checks.small_inputs import as_text, workload
+from tests.checks.written_tests import failed_check
 from tests.core.variants.shared_starts import shared_starts  # noqa: F401
 from tests.docs.pages import PAGES, blocks
 from tests.support.paths import ROOT
 from wavetank import check
 from wavetank.checks.starter_tests import write_test_file
 from wavetank.engine.answers import NO_ZONES, Question
-from wavetank.engine.search_order import SearchOrder
 from wavetank.stateful import KubeMachine, WeakPassWarning, operations_finish
-from wavetank.stateful.context.current_test import running
-from wavetank.stateful.context.machine_test import MachineTest
-from wavetank.stateful.execution.script_replay import new_template_machine
-from wavetank.stateful.searches.timeline_client import MachineClient
 
 
 def with_service(text):
@@ -60,40 +56,17 @@ PASSING = ("survives", "pods Pending")
 """A drain that leaves a replacement Pending is complete, and the Service still answers."""
 
 
-class PlacementsFirst(SearchOrder):
-    """The same turns, in the order that soonest reaches a failure which needs a placement."""
-
-    def _main_assumptions(self):
-        return sorted(super()._main_assumptions(), key=lambda each: not each.placement)
-
-
-def fails(machine, answer):
-    needs_placement = answer.counterexample and answer.counterexample.placement
-    order = PlacementsFirst if needs_placement else SearchOrder
-    wanted = machine.TestCase.settings
-
-    def search():
-        client = MachineClient(new_template_machine(machine), wanted)
-        singles = order(client)
-        outcome = singles.play_singles(singles.singles())
-        assert outcome.bad_input is None
-        return outcome.failure is not None
-
-    machine.timeline_jobs = 1
-    with running(MachineTest(machine)) as test:
-        return test.run_phase(wanted, search)
-
-
 def without_allowances(path):
     """Load a written file with claims that allow no outage, and no failure in a rollout."""
     text = re.sub(r", within=\d+\)", ")", path.read_text())
-    path.write_text(re.sub(r", allow_partial=True(?=\)\n.*\n+TestRollout )", "", text))
+    path.write_text(re.sub(r"(def test_rollout\(.*\n.*\n.*), allow_partial=True", r"\1", text))
     return runpy.run_path(str(path))
 
 
-def machines_for(answer, written):
-    title = answer.question.value.title().replace(" ", "")
-    return [written[name] for name in (f"{title}Finishes", title) if name in written]
+def fails(answer, written):
+    name = f"test_{answer.question.value.replace(' ', '_')}"
+    tests = (each for each in (f"{name}_finishes", name) if each in written)
+    return any(failed_check(written, each) for each in tests)
 
 
 @pytest.fixture
@@ -113,6 +86,7 @@ def test_the_manual_has_applications():
 
 
 @pytest.mark.slow
+@pytest.mark.filterwarnings("ignore::wavetank.stateful.WeakPassWarning")
 @pytest.mark.parametrize("name", sorted(APPLICATIONS))
 def test_check_and_machines_agree(name, checked, monkeypatch):
     compared = set(Question) - {Question.COLD_START}
@@ -122,10 +96,7 @@ def test_check_and_machines_agree(name, checked, monkeypatch):
     for row in result.table.rows:
         written = without_allowances(write_test_file(result, row.name))
         answers = [e for e in row.answers if e.question in compared and e.undecided != NO_ZONES]
-        found = {
-            each.question: any(fails(machine, each) for machine in machines_for(each, written))
-            for each in answers
-        }
+        found = {each.question: fails(each, written) for each in answers}
         assert found == {each.question: str(each) not in PASSING for each in answers}, row.name
 
 
@@ -136,7 +107,6 @@ def test_the_written_cold_start_test_passes_if_the_service_returns(checked, tank
     assert row.answers[-1].question is Question.COLD_START
     assert str(row.answers[-1]) == "down 45 s"
     written = runpy.run_path(str(write_test_file(result, "web")))
-    written["Application"].manifests = Path("app.yaml").resolve()
     written["test_cold_start"](tank_simulation)
 
 

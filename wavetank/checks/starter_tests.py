@@ -48,10 +48,9 @@ Run them with pytest. They allow what `wavetank check` found when it wrote them,
 gets worse. As you improve the manifests, lower each `within` and remove each expected failure.
 """
 
-{imports}import pytest
-from hypothesis.stateful import precondition, rule
-
-from wavetank.stateful import KubeMachine, ReadOptions, operations_finish, requests_succeed
+{os_import}import pytest
+{hypothesis_imports}
+from wavetank.stateful import ReadOptions, operations_finish, requests_succeed
 
 SERVICE = {service}
 
@@ -59,45 +58,36 @@ SERVICE = {service}
 # manifests; enable those without which a request fails.
 NEEDS = {{{needs}}}
 
-
-class Application(KubeMachine):
+APPLICATION = {{
 {inferred}
-    start_converged = True
-    faults = {{}}
-    user_operations = []
-    accepted_findings = False  # an acceptance would allow an outage of any length
-    # One event in a run, unlike a default machine; for more, remove the max_ options of this file.
-    max_disturbances = 1
+    "accepted_findings": False,  # an acceptance would allow an outage of any length
+}}
+
+# Each run has one event; for more, remove the max_ options of this file.
+pytestmark = pytest.mark.tank(**APPLICATION, max_disturbances=1)
 '''
 
-_MACHINE = '''
+_HYPOTHESIS_IMPORTS = "from hypothesis import given\nfrom hypothesis import strategies as st\n"
 
-class {title}(Application):
+_FUNCTION = '''
+
+{decorators}def test_{name}({parameters}):
     """`wavetank check` has answered: {answer}."""
+    {body}
+'''
 
-    {disturbance}
-
-    {claims}
-
-
-Test{title} = {title}.TestCase
-{mark}'''
-
-_BAD_RELEASE = '''@precondition(lambda self: not self.is_released)
-    @rule()
-    def break_{function}(self):
-        """An image whose name ends in -bad never becomes ready."""
-        self.is_released = True
-        workload = self.state.get({kind}, {name})
-        image = workload.spec.template.spec.containers[0].image
-        self.kubectl.set_image(workload, f"{{image}}-bad")'''
+_BAD_RELEASE = (
+    "workload = tank.state.get({arguments})",
+    "image = workload.spec.template.spec.containers[0].image",
+    'tank.kubectl.set_image(workload, f"{{image}}-bad")  # such an image never becomes ready',
+)
 
 _COLD_START = '''
 
 {mark}def test_cold_start(tank_simulation):
     """`wavetank check` has answered: {answer}."""
     durations = {durations}
-    cluster = tank_simulation(machine=Application, durations=durations)
+    cluster = tank_simulation(**APPLICATION | {{"durations": durations}})
     cluster.claim({claim})
     old = [pod for pod in cluster.state.objects("Pod") if pod.metadata.owner_references]
     for pod in old:
@@ -116,7 +106,7 @@ _EVICTIONS = '''
 
 def test_evictions(tank_simulation):
     """If all nodes are drained at once, a PodDisruptionBudget keeps a pod."""
-    cluster = tank_simulation(machine=Application, durations={"endpoints": 2})
+    cluster = tank_simulation(**APPLICATION | {"durations": {"endpoints": 2}})
     pods = cluster.state.serving_pods(SERVICE)
     kept = [pod.metadata.uid for pod in pods if not cluster.kubectl.evict(pod)]
     cluster.run_for(1)
@@ -124,15 +114,15 @@ def test_evictions(tank_simulation):
     assert serving, "no PodDisruptionBudget keeps the last pod from being evicted"
 '''
 
-_FINISHES = "it_finishes = operations_finish(SERVICE)"
+_FINISHES = "tank.claim(operations_finish(SERVICE))"
 
 _KNOWN_NOT_TO_END = 'pytest.mark.filterwarnings("ignore:.*can never end")'
 
 _DISTURBANCES = {
-    Question.ROLLOUT: 'user_operations = ["rollout_restart"]\n    max_user_operations = 1',
-    Question.DRAIN: 'user_operations = ["drain"]\n    max_user_operations = 1',
-    Question.NODE_LOSS: 'faults = {"crash_node": 1}',
-    Question.ZONE_LOSS: 'faults = {"lose_zone": 1}',
+    Question.ROLLOUT: 'user_operations=["rollout_restart"], max_user_operations=1',
+    Question.DRAIN: 'user_operations=["drain"], max_user_operations=1',
+    Question.NODE_LOSS: 'faults={"crash_node": 1}',
+    Question.ZONE_LOSS: 'faults={"lose_zone": 1}',
 }
 
 
@@ -202,52 +192,80 @@ def format_test_file(
     )
     if needs:
         needs += "\n"
+    answers = list(answers_for_tests(checked, row))
+    released = _released_workloads(manifests, service)
+    has_release = any(each.question is Question.BAD_RELEASE for each in answers)
     text = _HEADER.format(
         name=row.name,
-        imports="import os\n\n" if secret_variables(options, manifests) else "",
+        os_import="import os\n\n" if secret_variables(options, manifests) else "",
+        hypothesis_imports=_HYPOTHESIS_IMPORTS if has_release and len(released) > 1 else "",
         service=literal(key, port),
         needs=needs,
         inferred=indent(
             "\n".join(_inferred_options(checked, values, options, row.assumed)), "    "
         ),
     )
-    answers = list(answers_for_tests(checked, row))
     for answer in answers:
         if answer.question is Question.COLD_START:
             text += _format_cold_start(answer, _cold_start_durations(checked, service))
+        elif answer.question is Question.BAD_RELEASE:
+            text += _format_bad_release(answer, released)
         else:
-            disturbance = _DISTURBANCES.get(answer.question)
-            text += _format_machines(answer, disturbance or _bad_release_rules(manifests, service))
+            text += _format_disturbance(answer)
     if budgets_keep_a_pod(manifests, row.service) and not all(map(_is_skipped, answers)):
         text += _EVICTIONS
-    return text if "pytest.mark" in text else text.replace("import pytest\n", "", 1)
+    return text
 
 
-def _format_machines(answer: Answer, disturbance: str) -> str:
-    """An operation that never ends has its own machine, so that its failure hides no outage."""
+def _format_function(
+    answer: Answer,
+    decorators: Sequence[str],
+    body: Sequence[str],
+    *,
+    suffix: str = "",
+    parameters: str = "tank",
+) -> str:
+    return _FUNCTION.format(
+        decorators="".join(f"@{each}\n" for each in decorators if each),
+        name=_identifier(answer.question.value) + suffix,
+        parameters=parameters,
+        answer=answer,
+        body="\n    ".join(body),
+    )
 
-    def machine(title: str, mark: str, *claims: str) -> str:
-        return _MACHINE.format(
-            title=title,
-            answer=answer,
-            disturbance=disturbance,
-            claims="\n    ".join(claims),
-            mark=mark and f"Test{title}.pytestmark = {mark}\n",
-        )
 
-    title = answer.question.value.title().replace(" ", "")
+def _format_disturbance(answer: Answer) -> str:
+    """An operation that never ends has its own test, so that its failure hides no outage."""
+    disturbance = f"pytest.mark.tank({_DISTURBANCES[answer.question]})"
     mark = _mark_for_outage(answer)
     if answer.question is Question.ROLLOUT and not answer.drops_requests:
-        requests = "no_request_fails = requests_succeed(SERVICE, needs=NEEDS)"
+        requests = "tank.claim(requests_succeed(SERVICE, needs=NEEDS))"
     else:
-        requests = f"a_pod_answers = {_outage_claim(answer)}"
+        requests = f"tank.claim({_outage_claim(answer)})"
     if answer.question not in (Question.ROLLOUT, Question.DRAIN):
-        return machine(title, mark, requests)
+        return _format_function(answer, [mark, disturbance], [requests])
     if answer.unfinished not in ("blocked", "stuck"):
-        return machine(title, mark, requests, _FINISHES)
+        return _format_function(answer, [mark, disturbance], [requests, _FINISHES])
     blocked = _expected_failure(f"a {answer.question.value} is {answer.unfinished}")
-    outages = machine(title, mark or _KNOWN_NOT_TO_END, requests)
-    return outages + machine(f"{title}Finishes", blocked, _FINISHES)
+    outages = _format_function(answer, [mark or _KNOWN_NOT_TO_END, disturbance], [requests])
+    ending = _format_function(answer, [blocked, disturbance], [_FINISHES], suffix="_finishes")
+    return outages + ending
+
+
+def _format_bad_release(answer: Answer, workloads: Sequence[str]) -> str:
+    """Several workloads share one search, because the answer may be that of only one of them."""
+    mark = _mark_for_outage(answer)
+    claim = f"tank.claim({_outage_claim(answer)})"
+    if not workloads:
+        return _format_function(answer, [mark], [claim])
+    if len(workloads) == 1:
+        release = (line.format(arguments=workloads[0]) for line in _BAD_RELEASE)
+        return _format_function(answer, [mark], [claim, *release])
+    listed = ", ".join(f"({each})" for each in workloads)
+    given = f"given(kind_and_name=st.sampled_from([{listed}]))"
+    release = (line.format(arguments="*kind_and_name") for line in _BAD_RELEASE)
+    body = [claim, *release]
+    return _format_function(answer, [mark, given], body, parameters="tank, kind_and_name")
 
 
 def _format_cold_start(answer: Answer, durations: dict[str, object]) -> str:
@@ -300,20 +318,15 @@ def _cold_start_durations(checked: CheckResult, service: Service) -> dict[str, o
     return {**shared, **{key: {STARTUP: longest[key]} for key in sorted(own)}}
 
 
-def _bad_release_rules(manifests: Manifests, service: Service) -> str:
-    """Return a rule for each workload behind a Service."""
+def _released_workloads(manifests: Manifests, service: Service) -> list[str]:
+    """Return the arguments of ``state.get`` for each workload behind a Service."""
     names = Counter((each.kind, each.name) for each in all_pod_sources(manifests))
-    return "is_released = False\n\n    " + "\n\n    ".join(
-        _BAD_RELEASE.format(
-            function=_identifier(each.name),
-            kind=json.dumps(each.kind),
-            name=json.dumps(
-                each.name if names[each.kind, each.name] == 1 else key_of(each.template_of)
-            ),
-        )
-        for each in selected_workloads(manifests, service)
-        if each.kind in ("Deployment", "StatefulSet", "DaemonSet")
-    )
+    arguments = []
+    for each in selected_workloads(manifests, service):
+        if each.kind in ("Deployment", "StatefulSet", "DaemonSet"):
+            name = each.name if names[each.kind, each.name] == 1 else key_of(each.template_of)
+            arguments.append(f"{json.dumps(each.kind)}, {json.dumps(name)}")
+    return arguments
 
 
 def _identifier(name: str) -> str:
@@ -323,20 +336,20 @@ def _identifier(name: str) -> str:
 def _inferred_options(
     checked: CheckResult, values: Sequence[str], options: ReadOptions, assumed: Sequence[str] = ()
 ) -> Iterator[str]:
-    """Yield the options of the base class, and what they leave to the defaults as comments."""
+    """Yield the options that all tests share, and what they leave to the defaults as comments."""
     notes = [describe_generated_nodes(checked.config.nodes)] if checked.made_up else []
     if assumed:
         notes.append(f"assumed: {', '.join(assumed)}; the durations option changes these")
     for each in notes:
         yield fill(ascii(each)[1:-1], 96, initial_indent="# ", subsequent_indent="# ")
-    yield f"manifests = {json.dumps(list(checked.paths), ensure_ascii=False)}"
+    yield f'"manifests": {json.dumps(list(checked.paths), ensure_ascii=False)},'
     files = ("=".join(map(relative_path, filter(None, each))) for each in options.values)
     if values := [*files, *values]:
-        yield f"values = {json.dumps(values, ensure_ascii=False)}"
+        yield f'"values": {json.dumps(values, ensure_ascii=False)},'
     secret = secret_variables(options, checked.manifests)
     if secret:
         yield "# Values of Secrets come from the environment. Export them if the tests need them."
-    yield f"read_options = ReadOptions({', '.join(_arguments_of(options, secret))})"
+    yield f'"read_options": ReadOptions({", ".join(_arguments_of(options, secret))}),'
 
 
 def secret_variables(options: ReadOptions, manifests: Manifests) -> set[str]:

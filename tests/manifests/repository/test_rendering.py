@@ -180,7 +180,7 @@ def test_a_written_test_has_the_values_of_the_configuration_file(helm):
     settings = {".wavetank.yaml": "version: 3\nvalues: {chart: [mine.yaml]}"}
     write(chart() | settings | {"mine.yaml": "replicas: 1", "chart/templates/front.yaml": SERVICE})
     main(["check", "chart", "--write-test", "shop", "--steps=1", "--no-timelines", "--format=json"])
-    assert 'values = ["chart=mine.yaml"]' in Path("test_shop.py").read_text()
+    assert '"values": ["chart=mine.yaml"]' in Path("test_shop.py").read_text()
 
 
 def test_an_image_tag_that_a_pipeline_sets_is_undecided(helm):
