@@ -305,7 +305,7 @@ class VisitPlayer:
             return
         result = self.result
         points = None
-        if self._visit.stage is SearchStage.INSIDE:
+        if self._visit.stage in (SearchStage.SINGLES, SearchStage.INSIDE):
             if slot.is_last:
                 result.places = target.repairs_of_last_call()
             else:

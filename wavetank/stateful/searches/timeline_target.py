@@ -29,6 +29,7 @@ from wavetank.search.timelines.target import ArgumentIndexes, TimelineTarget, ha
 from wavetank.search.timelines.timeline import RuleChoice
 from wavetank.stateful.calls.failure_kinds import InvalidScript
 from wavetank.stateful.calls.rule_log import RuleLog
+from wavetank.stateful.calls.rule_places import singles_after_function
 from wavetank.stateful.calls.shown_calls import shown_calls
 from wavetank.stateful.claims.claims import instance_claims
 from wavetank.stateful.claims.request_claims import services_of_claims
@@ -178,10 +179,16 @@ class MachineTimelineTarget(TimelineTarget):
         except UnsatisfiedAssumption, InvalidScript:
             self.is_abandoned = True
         if not choice.inside:
-            return [RuleChoice(choice.rule, picks) for picks in picker.others()]
+            others = [RuleChoice(choice.rule, picks) for picks in picker.others()]
+            return [*others, *map(choice.with_injection, self._singles_after_function(choice))]
         if log := self._log_of_last_call():
             self.has_missed_injection |= len(log.injected) < len(choice.inside)
         return []
+
+    def _singles_after_function(self, choice: RuleChoice) -> list[Injection]:
+        options = self._definitions.rule_options[choice.rule]
+        log = self._log_of_last_call()
+        return [] if log is None else singles_after_function(self._execution, options, log)
 
     def watch_next_call(self, on_last_injection: Callable[[], None]) -> None:
         self._execution.calls.watch(on_last_injection)
@@ -204,6 +211,7 @@ class MachineTimelineTarget(TimelineTarget):
         if log is None or log.place_list is None:
             return None
         groups = [] if only_repairs else log.place_list.groups(choice.rule)
+        groups = [each for each in groups if not log.place_list.is_single(each.place)]
         return CallPlaces(
             tuple(log.calls),
             groups,
