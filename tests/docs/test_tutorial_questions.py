@@ -1,13 +1,15 @@
 """Each row of the tutorial's table of questions finds the mistake that it is about."""
 
 import re
+from ast import literal_eval
 from pathlib import Path
 
 import pytest
 import yaml
 
+from tests.checks.written_tests import failed_check
 from tests.report.explanation.scenarios import budget, node, service, workload
-from tests.stateful.apps import app, violated_claim, whole_search  # noqa: F401
+from tests.stateful.apps import whole_search as whole_search
 from wavetank import stateful
 
 TUTORIAL = Path(__file__).parents[2] / "docs/getting-started.md"
@@ -57,7 +59,7 @@ def rows():
         faults, operations, *own = re.findall(r"`(.+?)`", line)
         claims = own or claims  # "the same"
         options = {"faults": faults, "user_operations": operations}
-        found[line.split("|")[1]] = options | {f"claim_{n}": e for n, e in enumerate(claims)}
+        found[line.split("|")[1]] = options, claims
     return found
 
 
@@ -68,11 +70,20 @@ def test_each_row_has_a_mistake():
 @pytest.mark.slow
 @pytest.mark.usefixtures("whole_search")
 @pytest.mark.parametrize("mistake", MISTAKES)
-def test_a_row_finds_its_mistake(app, mistake):  # noqa: F811
+def test_a_row_finds_its_mistake(tmp_path, mistake):
     words, owner, *others = MISTAKES[mistake]
-    (row,) = (each for question, each in rows().items() if words in question)
+    ((options, claims),) = (each for question, each in rows().items() if words in question)
     objects = (owner, service(owner["metadata"]["name"]), *others)
-    base = app(*(f"\n{yaml.safe_dump(each)}" for each in objects))
+    (tmp_path / "app.yaml").write_text(yaml.safe_dump_all(objects))
     public = {name: getattr(stateful, name) for name in stateful.__all__}
-    attributes = {name: eval(source, public) for name, source in row.items()}
-    assert violated_claim(type("Row", (base,), attributes)).startswith("claim_")
+
+    def row(tank):
+        for source in claims:
+            tank.claim(eval(source, public))
+
+    values = {name: literal_eval(source) for name, source in options.items()}
+    written = {
+        "pytestmark": pytest.mark.tank(manifests=tmp_path / "app.yaml", **values),
+        "row": row,
+    }
+    assert failed_check(written, "row") in {source.partition("(")[0] for source in claims}

@@ -127,7 +127,7 @@ def test_the_first_failure_of_a_runbook_fits_one_screen(run, tmp_path):
     output = run(FILES["test_runbook.py"], "-q")
     assert len(output.splitlines()) <= 35
     assert output.count("Cause:") == output.count("wavetank replay traces/") == 1
-    assert "Failed check:\n    test_runbook.py:10: writes_resume = writes_succeed(" in output
+    assert "Failed check:\n    test_runbook.py:10: tank.claim(writes_succeed(" in output
     assert str(tmp_path) not in output and not GLOSSARY.search(output)
     consoles = (each for each in BLOCKS if each.language == "console")
     transcripts = (pair for each in consoles for pair in commands(each))
@@ -139,7 +139,7 @@ def test_the_first_failure_of_a_runbook_fits_one_screen(run, tmp_path):
     trigger = "triggered by: a user removes etcd member 3; host cp1 loses power"
     assert trigger in saved["explanation"][0]["lines"]
     without_code = read_trace(next(tmp_path.glob("traces/*.json")), to_view=True)
-    assert "writes_resume = writes_succeed(" in evidence_with_claim(without_code)[0]
+    assert "tank.claim(writes_succeed(" in evidence_with_claim(without_code)[0]
 
 
 def test_json_keeps_the_released_words_of_a_margin(run, tmp_path):
