@@ -12,9 +12,15 @@ from tests.checks.written_tests import failed_check, load, marks_of
 from tests.support.apart import run_pytest_in_fork
 from tests.support.paths import ROOT
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("only_core")]
 
 SLOW = {"readinessProbe": GRACEFUL["readinessProbe"] | {"initialDelaySeconds": 900}}
+
+
+@pytest.fixture
+def only_core(monkeypatch):
+    """The single disturbances decide each of these tests, so no sample is played."""
+    monkeypatch.setattr("wavetank.stateful.searches.budget.PROCEDURE_BUDGET", 1)
 
 
 def expected_failures(written):

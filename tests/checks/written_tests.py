@@ -60,15 +60,11 @@ def on_written_machine(written, name, work):
 
 
 def failed_check(written, name):
-    """Return the name of the check that fails in a test, or None.
-
-    Only the core of the search is played, and neither a failure nor a pass is explained.
-    """
+    """Return the name of the check that fails in a test, or None. Nothing is explained."""
     failures = []
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(runner, "_explain_failures", lambda _test, _, found: failures.extend(found))
         patch.setattr(runner, "_complete_summary", lambda *_: None)
-        patch.setattr("wavetank.stateful.searches.budget.PROCEDURE_BUDGET", 1)
         try:
             on_written_machine(written, name, partial(run_test, is_verbose=False))
         except AssertionError:

@@ -1,12 +1,13 @@
 """``check`` and a test give the same answer, for every application in the manual and gallery.
 
-The tests are those that ``check --write-test`` writes. They play single disturbances in the corners
-of the durations and from every placement, which is more than ``check`` does.
+The tests are those that ``check --write-test`` writes. They play single disturbances in every
+corner of the durations and from every placement, which is more than ``check`` does.
 """
 
 import json
 import re
 import runpy
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -14,14 +15,19 @@ import yaml
 
 from tests.checks.phases import FIX_TRIALS, HUNT, ask_only, leave_out
 from tests.checks.small_inputs import as_text, workload
-from tests.checks.written_tests import failed_check
+from tests.checks.written_tests import on_written_machine
 from tests.core.variants.shared_starts import shared_starts  # noqa: F401
 from tests.docs.pages import PAGES, blocks
 from tests.support.paths import ROOT
 from wavetank import check
 from wavetank.checks.starter_tests import write_test_file
 from wavetank.engine.answers import NO_ZONES, Question
+from wavetank.engine.search_order import SearchOrder
 from wavetank.stateful import KubeMachine, WeakPassWarning, operations_finish
+from wavetank.stateful.context.current_test import running
+from wavetank.stateful.context.machine_test import MachineTest
+from wavetank.stateful.execution.script_replay import new_template_machine
+from wavetank.stateful.searches.timeline_client import MachineClient
 
 
 def with_service(text):
@@ -56,6 +62,30 @@ PASSING = ("survives", "pods Pending")
 """A drain that leaves a replacement Pending is complete, and the Service still answers."""
 
 
+class PlacementsFirst(SearchOrder):
+    """The same turns, in the order that soonest reaches a failure which needs a placement."""
+
+    def _main_assumptions(self):
+        return sorted(super()._main_assumptions(), key=lambda each: not each.placement)
+
+
+def fails(machine, answer):
+    needs_placement = answer.counterexample and answer.counterexample.placement
+    order = PlacementsFirst if needs_placement else SearchOrder
+    wanted = machine.TestCase.settings
+
+    def search():
+        client = MachineClient(new_template_machine(machine), wanted)
+        singles = order(client)
+        outcome = singles.play_singles(singles.singles())
+        assert outcome.bad_input is None
+        return outcome.failure is not None
+
+    machine.timeline_jobs = 1
+    with running(MachineTest(machine)) as test:
+        return test.run_phase(wanted, search)
+
+
 def without_allowances(path):
     """Load a written file with claims that allow no outage, and no failure in a rollout."""
     text = re.sub(r", within=\d+\)", ")", path.read_text())
@@ -63,10 +93,10 @@ def without_allowances(path):
     return runpy.run_path(str(path))
 
 
-def fails(answer, written):
+def written_test_fails(answer, written):
     name = f"test_{answer.question.value.replace(' ', '_')}"
     tests = (each for each in (f"{name}_finishes", name) if each in written)
-    return any(failed_check(written, each) for each in tests)
+    return any(on_written_machine(written, each, partial(fails, answer=answer)) for each in tests)
 
 
 @pytest.fixture
@@ -86,7 +116,6 @@ def test_the_manual_has_applications():
 
 
 @pytest.mark.slow
-@pytest.mark.filterwarnings("ignore::wavetank.stateful.WeakPassWarning")
 @pytest.mark.parametrize("name", sorted(APPLICATIONS))
 def test_check_and_machines_agree(name, checked, monkeypatch):
     compared = set(Question) - {Question.COLD_START}
@@ -96,7 +125,7 @@ def test_check_and_machines_agree(name, checked, monkeypatch):
     for row in result.table.rows:
         written = without_allowances(write_test_file(result, row.name))
         answers = [e for e in row.answers if e.question in compared and e.undecided != NO_ZONES]
-        found = {each.question: fails(each, written) for each in answers}
+        found = {each.question: written_test_fails(each, written) for each in answers}
         assert found == {each.question: str(each) not in PASSING for each in answers}, row.name
 
 
