@@ -1,12 +1,13 @@
-"""``check`` and a machine give the same answer, for every application in the manual and gallery.
+"""``check`` and a test give the same answer, for every application in the manual and gallery.
 
-The machines are those that ``check --write-test`` writes. They play single disturbances in every
+The tests are those that ``check --write-test`` writes. They play single disturbances in every
 corner of the durations and from every placement, which is more than ``check`` does.
 """
 
 import json
 import re
 import runpy
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -14,6 +15,7 @@ import yaml
 
 from tests.checks.phases import FIX_TRIALS, HUNT, ask_only, leave_out
 from tests.checks.small_inputs import as_text, workload
+from tests.checks.written_tests import on_written_machine
 from tests.core.variants.shared_starts import shared_starts  # noqa: F401
 from tests.docs.pages import PAGES, blocks
 from tests.support.paths import ROOT
@@ -87,13 +89,14 @@ def fails(machine, answer):
 def without_allowances(path):
     """Load a written file with claims that allow no outage, and no failure in a rollout."""
     text = re.sub(r", within=\d+\)", ")", path.read_text())
-    path.write_text(re.sub(r", allow_partial=True(?=\)\n.*\n+TestRollout )", "", text))
+    path.write_text(re.sub(r"(def test_rollout\(.*\n.*\n.*), allow_partial=True", r"\1", text))
     return runpy.run_path(str(path))
 
 
-def machines_for(answer, written):
-    title = answer.question.value.title().replace(" ", "")
-    return [written[name] for name in (f"{title}Finishes", title) if name in written]
+def written_test_fails(answer, written):
+    name = f"test_{answer.question.value.replace(' ', '_')}"
+    tests = (each for each in (f"{name}_finishes", name) if each in written)
+    return any(on_written_machine(written, each, partial(fails, answer=answer)) for each in tests)
 
 
 @pytest.fixture
@@ -122,10 +125,7 @@ def test_check_and_machines_agree(name, checked, monkeypatch):
     for row in result.table.rows:
         written = without_allowances(write_test_file(result, row.name))
         answers = [e for e in row.answers if e.question in compared and e.undecided != NO_ZONES]
-        found = {
-            each.question: any(fails(machine, each) for machine in machines_for(each, written))
-            for each in answers
-        }
+        found = {each.question: written_test_fails(each, written) for each in answers}
         assert found == {each.question: str(each) not in PASSING for each in answers}, row.name
 
 
@@ -136,7 +136,6 @@ def test_the_written_cold_start_test_passes_if_the_service_returns(checked, tank
     assert row.answers[-1].question is Question.COLD_START
     assert str(row.answers[-1]) == "down 45 s"
     written = runpy.run_path(str(write_test_file(result, "web")))
-    written["Application"].manifests = Path("app.yaml").resolve()
     written["test_cold_start"](tank_simulation)
 
 
