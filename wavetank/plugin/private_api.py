@@ -55,9 +55,11 @@ def set_up_fixture(item: pytest.Function, name: str) -> object:
 def set_up_definition(item: pytest.Function, fixture: pytest.FixtureDef[Any]) -> None:
     """Set up one of a test's fixtures, and not those that override it."""
     name = fixture.argname
-    known = list(fixture_definitions(item).get(name, ()))
+    definitions = fixture_definitions(item)  # a copy: parametrized tests share the original
+    known = list(definitions.get(name, ()))
     if fixture in known:
-        item._request._arg2fixturedefs[name] = known[: known.index(fixture) + 1]
+        definitions[name] = known[: known.index(fixture) + 1]
+        vars(item._request)["_arg2fixturedefs"] = definitions
     set_up_fixture(item, name)
 
 

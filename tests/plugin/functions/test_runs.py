@@ -313,7 +313,7 @@ def test_a_claim_holds_from_its_line_until_the_cluster_is_at_rest(tmp_path):
     )
     session.assert_named_outcomes()
     reports = session.reports
-    assert "condition and one_serves held" in session.output.replace(",", " and")
+    assert "one_serves held under crash_node" in session.output
     assert "one_serves is violated" in reports["test_failed_after_the_function"]
     assert "Cause:" in reports["test_failed_after_the_function"]
     assert "condition_2 is violated" in reports["test_failed_second_of_a_loop"]

@@ -13,6 +13,7 @@ from itertools import takewhile
 from traceback import walk_stack
 from types import FrameType
 
+from wavetank.core.modules.frames import package_of
 from wavetank.core.traces.source_tree import source_tree_of
 from wavetank.stateful.options.rule_options import RuleOptions
 from wavetank.stateful.user_code.call_sites import CallName, CallSite
@@ -82,8 +83,8 @@ class LoopDetector:
 
 
 def is_in_while_loop(frames: Iterable[FrameType]) -> bool:
-    """Return whether one of these frames is in such a loop."""
-    for frame in frames:
+    """Return whether one of these frames is in such a loop. Those of wavetank's own waits end."""
+    for frame in (each for each in frames if package_of(each) != "wavetank"):
         tree = source_tree_of(frame.f_code)
         statement = tree.statements.get(frame.f_lineno)
         if any(isinstance(each, ast.While) for each in (statement, *tree.ancestors(statement))):

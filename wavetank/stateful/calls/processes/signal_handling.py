@@ -29,7 +29,7 @@ def handle_signals(process: Process) -> int | None:
         if callable(handler):
             process.handled += 1
             try:
-                handler(number, sys._getframe())
+                handler(int(number), sys._getframe())
             except BaseException as error:
                 process.raised = error
                 raise
