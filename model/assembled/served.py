@@ -14,6 +14,7 @@ from wavetank.model.apiserver.admission.config import Admission
 from wavetank.model.apiserver.complete_cluster import complete_cluster_admission
 from wavetank.model.apiserver.http import DEFAULT_ADMISSION
 from wavetank.model.assembled.kube import DEFAULT_CONTROLLERS, kube_model
+from wavetank.model.assembled.warm_start import start_finished_by
 from wavetank.model.client.controller import Controller
 from wavetank.model.cluster.clients import EXTERNAL_CLIENTS_CONTROLLER, client_rules
 from wavetank.model.cluster.cluster import ControlPlane
@@ -103,7 +104,7 @@ def served_model(
     return evolve(
         model,
         name="served",
-        start=lambda config: with_admission(model.start(config), admission),
+        start=start_finished_by(model, lambda plane: with_admission(plane, admission)),
         rules=(*model.rules, *client_rules(admission), *operator_rules()),
         components=(*model.components, Component("served", lambda plane: plane)),
     )

@@ -10,12 +10,13 @@ from collections.abc import Iterable
 from wavetank.model.apiserver.admission.config import Admission
 from wavetank.model.apiserver.http import DEFAULT_ADMISSION
 from wavetank.model.assembled.full import full_model
-from wavetank.model.assembled.full_state import FullConfig, FullState
+from wavetank.model.assembled.full_state import FullState
 from wavetank.model.assembled.served import (
     CLIENT_FACING_CONTROLLERS,
     INITIAL_CLOCK_TIME,
     with_admission,
 )
+from wavetank.model.assembled.warm_start import start_finished_by
 from wavetank.model.client.controller import Controller
 from wavetank.model.cluster.clients import EXTERNAL_CLIENTS_CONTROLLER, client_rules
 from wavetank.model.evolve import evolve
@@ -39,8 +40,8 @@ def served_full_model(
         begins=INITIAL_CLOCK_TIME,
     )
 
-    def start(config: FullConfig) -> FullState:
-        state = model.start(config)
-        return evolve(state, plane=with_admission(state.plane, admission))
+    def finish(state: FullState) -> FullState:
+        plane = with_admission(state.plane, admission)
+        return state if plane is state.plane else evolve(state, plane=plane)
 
-    return evolve(model, name="served-full", start=start)
+    return evolve(model, name="served-full", start=start_finished_by(model, finish))

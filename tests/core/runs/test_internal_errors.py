@@ -194,7 +194,7 @@ def test_nor_is_it_a_finding_about_a_step():
 
 
 def recurse(self):
-    self.run_until(lambda: True, within=1)
+    assert self.state  # a call would meet the limit of a run first
     recurse(self)
 
 

@@ -20,6 +20,7 @@ from wavetank.model.assembled.full import FULL
 from wavetank.model.assembled.kube import KUBE
 from wavetank.model.assembled.network import NETWORK
 from wavetank.model.assembled.operations import OPERATIONS_MODEL
+from wavetank.model.assembled.served import served_model
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.digest import make_caching_digest
 from wavetank.model.frozen_map import FrozenMap
@@ -50,7 +51,7 @@ def first_state(model, config):
 @pytest.mark.parametrize(
     "assumptions", [LUCKIEST, Assumptions(("startup", "shutdown", "endpoints"))]
 )
-@pytest.mark.parametrize("model", [KUBE, FULL], ids=["kube", "full"])
+@pytest.mark.parametrize("model", [KUBE, FULL, served_model()], ids=lambda model: model.name)
 def test_rounds_are_taken_once(rounds, model, assumptions):
     shared = WarmUps(model)
     restrict = partial(CONVERGED.apply, model, warm_ups=shared)
@@ -91,9 +92,17 @@ def test_another_configuration_does_not_reuse_the_rounds():
 
 @pytest.mark.slow
 def test_model_with_other_rounds_than_its_start_does_not_reuse_them():
-    assert not warm_start.warms_up_by_own_rounds(evolve(KUBE, rules=KUBE.rules[:-1]))
+    assert not warm_start.warms_up_by_own_rounds(evolve(KUBE, rules=KUBE.rules[:-1]), ())
     config = CONVERGED.apply(NETWORK, NETWORK.config())
     assert first_state(NETWORK, config) == NETWORK.start(config)
+
+
+@pytest.mark.slow
+def test_a_complete_cluster_gets_its_admission_after_the_rounds():
+    model = served_model()
+    config = CONVERGED.apply(model, KubeConfig(complete=True))
+    assert first_state(model, config) == model.start(config)
+    assert not warm_start.warms_up_by_own_rounds(model, [model.start(config)])
 
 
 def test_clearing_the_cache_forgets_a_prepared_state(rounds):

@@ -11,7 +11,7 @@ from attrs import evolve, frozen
 
 from wavetank.core.errors import BadInput, did_you_mean
 from wavetank.core.output.brief import joined
-from wavetank.core.variants.restrictions import cluster_config, with_cluster_config
+from wavetank.core.variants.restrictions import END_OF_TIME, cluster_config, with_cluster_config
 from wavetank.core.variants.warm_ups import WarmUps
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.plurals import join_first
@@ -417,7 +417,7 @@ class AssumptionSpace:
             durations = {k: evolve(v, startup_from=clock) for k, v in fields["durations"].items()}
             return fields | {"durations": FrozenMap(durations)}
 
-        config = self._restrict(with_cluster_config(config, **starting_slowly_from(MAX_SECONDS)))
+        config = self._restrict(with_cluster_config(config, **starting_slowly_from(END_OF_TIME)))
         clock = control_plane_of(self._warm_ups.start(config)).clock
         config = with_cluster_config(config, **starting_slowly_from(clock))
         self._warm_ups.prepare(config)

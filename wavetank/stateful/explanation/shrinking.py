@@ -73,13 +73,15 @@ class _Shrinker:
         findings = found.run.findings[:1] if found.is_built_in else ()
         violated = [each.invariant for each in findings]
         self._session = SharedSteps(Checker.of(found.run.model, violated))
+        self._has_met_internal_error = False
 
     def shrink(self) -> MachineFailure:
         """Simplify the durations, then the entries and their contents, and last the cluster."""
         self._machine._wavetank_test.cluster.determinism.repeat_first_run(repeat_script)
         self._found = self._with_plainest_draws()
         entries = self._first_attempt()
-        if entries is None and _has_repeatable_procedure(self._found):
+        is_unrepeated = entries is None and not self._has_met_internal_error
+        if is_unrepeated and _has_repeatable_procedure(self._found):
             raise unconfirmed(self._found) from None
         if entries is None:
             self._found.error.add_note("Not shrunk: the run does not repeat on a new machine.")
@@ -105,6 +107,7 @@ class _Shrinker:
         except (Exception, InternalError) as error:
             if not is_internal_error(error):
                 raise
+            self._has_met_internal_error = True
             return None  # the failure that has been found must still be reported
         return again if again is not None and again.is_like(self._found) else None
 
