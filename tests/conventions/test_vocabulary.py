@@ -18,7 +18,6 @@ FOLDERS = ("benchmarks", "examples", "invariants", "model", "tests", "tools", "w
 RETIRED_WORDS = {
     "worlds?": "state or model",
     "layers?": "model",
-    "tanks?": "run, cluster or simulation",
     "told": "reported, notified or received",
     "wish(?:es|ed)?": "user operation or request",
     "errands?": "user operation",
@@ -32,8 +31,6 @@ EXEMPT_PATHS = {
     "tests/compat/": "it has the files of earlier releases",
 }
 EXEMPT_PHRASES = {
-    r"--tank-[\w-]*": "options of the pytest plugin",
-    r"\btank_(?:(?:default_)?cluster|simulation|model)\b": "the plugin's fixtures and settings",
     r'"\w+"': "a stored value, such as a JSON key, in double quotes",
     r"\bActualStateOfWorld\b|\bwritable[ _]layer\b": "terms of Kubernetes",
 }
@@ -45,7 +42,7 @@ EXEMPT = re.compile("|".join(EXEMPT_PHRASES))
 
 def retired_words_in(text: str) -> Iterator[str]:
     """Yield advice for each retired word, also if it is part of a name."""
-    if not RETIRED.search(text.lower().replace("wavetank", "")):  # much faster than splitting
+    if not RETIRED.search(text.lower()):  # much faster than splitting
         return
     for word in WORD.findall(EXEMPT.sub(" ", text)):
         if RETIRED.fullmatch(lower := word.lower()):
@@ -107,7 +104,7 @@ def test_no_file_uses_a_retired_word() -> None:
         ("MAX_WISHES = 3", "1: 'WISHES' is retired; use user operation or request"),
         ("def inject(oddities): ...", "1: 'oddities' is retired; use fault"),
         ("run(calm=True)", "1: 'calm' is retired; use recovery"),
-        ("f'{self.tank}'", "1: 'tank' is retired; use run, cluster or simulation"),
+        ("f'{self.world}'", "1: 'world' is retired; use state or model"),
         ("from wavetank.layers import x", "1: 'layers' is retired; use model"),
         ("x = 1\ny = 2  # as told", "2: 'told' is retired; use reported, notified or received"),
         ('"""Summary.\n\nIt calms down."""', "3: 'calms' is retired; use recovery"),

@@ -23,9 +23,9 @@ from wavetank.core.interrupts.signals import (
 )
 from wavetank.core.output.brief import briefly
 from wavetank.core.output.failure_listener import STOP_REASON, announce_interrupt, listening
+from wavetank.plugin.item_kinds import is_machine, is_simulation_test, runs_machine
 from wavetank.plugin.progress import log_at_once, log_if_slow
 from wavetank.plugin.settings import is_brief
-from wavetank.plugin.tank_fixture import is_searched
 from wavetank.plugin.trace_origins import expects_failure, note_machine
 
 if TYPE_CHECKING:
@@ -33,21 +33,6 @@ if TYPE_CHECKING:
 
 
 _INTERRUPTED_KEY = pytest.StashKey[bool]()
-
-
-def _is_machine(item: pytest.Item) -> bool:
-    return hasattr(getattr(item, "cls", None), "wavetank_machine") or is_searched(item)
-
-
-def _runs_machine(item: pytest.Item) -> bool:
-    code = getattr(getattr(item, "function", None), "__code__", None)
-    is_possible = code is not None and "wavetank.stateful.base" in sys.modules
-    return is_possible and "run_state_machine_as_test" in getattr(code, "co_names", ())
-
-
-def is_simulation_test(item: pytest.Item) -> bool:
-    """Return whether it is a machine's ``TestCase``, or uses ``tank`` or ``tank_simulation``."""
-    return _is_machine(item) or "tank_simulation" in getattr(item, "fixturenames", ())
 
 
 @contextmanager
@@ -65,7 +50,7 @@ def ending_when_interrupted(item: pytest.Item) -> AbstractContextManager[None]:
     """Let no code of a plain test or a replay swallow an interrupt. A machine's runner does so."""
     items = sys.modules.get("wavetank.plugin.items")
     is_replay = items is not None and isinstance(item, items.TraceItem)
-    if _is_machine(item) or not (is_replay or is_simulation_test(item) or _runs_machine(item)):
+    if is_machine(item) or not (is_replay or is_simulation_test(item) or runs_machine(item)):
         return nullcontext()
     from wavetank.core.interrupts.ending import ending_on_interrupt  # other tests do not need it
 
@@ -88,7 +73,7 @@ class _Listener:
         from wavetank.plugin.violations import save_and_summarize
 
         # A function that runs a machine itself may expect the failure.
-        is_final = _is_machine(self._item) or bool(trace.plain_test)
+        is_final = is_machine(self._item) or bool(trace.plain_test)
         if is_final and not expects_failure(self._item):
             text = save_and_summarize(self._item, trace)
             if (identity := (trace.invariant, trace.actions)) not in self._shown:

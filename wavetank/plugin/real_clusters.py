@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from wavetank.plugin import private_api
-from wavetank.plugin.interrupts import is_simulation_test
+from wavetank.plugin.item_kinds import is_simulation_test
 from wavetank.plugin.tank_fixture import TANK
 
 if TYPE_CHECKING:

@@ -319,6 +319,7 @@ def test_a_claim_holds_from_its_line_until_the_cluster_is_at_rest(tmp_path):
     assert "condition_2 is violated" in reports["test_failed_second_of_a_loop"]
     assert "complete: all 3 single faults" in session.output
     assert "loses power" in reports["test_failed_only_a_claim"]
+    assert "play_on.py" not in reports["test_failed_only_a_claim"]
     assert "the limit is 30 s" in reports["test_failed_drawn_deadline"]
     assert "must assert, or return True or False" in reports["test_failed_no_bool"]
     assert "is never checked" in reports["test_failed_forgotten"]

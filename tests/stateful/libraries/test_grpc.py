@@ -10,7 +10,7 @@ import grpc
 import pytest
 from aetcd import rpc
 
-from tests.stateful.concurrency.machines import brief, failure_of, machine_of, once, summary_of
+from tests.stateful.concurrency.machines import brief, failure_of, once, summary_of
 from tests.stateful.libraries.grpc_programs import GET, PROGRAMS, RENEW, WATCH
 from tests.stateful.libraries.machines import Etcd, request
 from wavetank.core.errors import BadInput
@@ -40,9 +40,11 @@ def real_results():
 
 
 @pytest.mark.parametrize("program", PROGRAMS, ids=lambda each: each.__name__)
-def test_a_program_sees_what_it_does_with_grpcio_and_etcd(program, real_results, tank_simulation):
-    machine = machine_of(lambda self: list(program(urlsplit(self.etcd_url).netloc)), Etcd)
-    assert tank_simulation(machine=machine).go() == real_results[program]
+def test_a_program_sees_what_it_does_with_grpcio_and_etcd(program, real_results):
+    assert (
+        once(lambda self: list(program(urlsplit(self.etcd_url).netloc)), Etcd)
+        == real_results[program]
+    )
 
 
 def test_the_stand_ins_lack_no_abstract_method():

@@ -496,18 +496,25 @@ class RuleRun:
         return self._options.is_procedure and not is_injected
 
     @contextmanager
-    def making_call(self, name: CallName, caller: FrameType) -> Iterator[CallRecord]:
-        """Run the block as one call of the rule, after what is planned before it."""
+    def making_call(
+        self, name: CallName, caller: FrameType, site: CallSite = ()
+    ) -> Iterator[CallRecord]:
+        """Run the block as one call of the rule, after what is planned before it.
+
+        A ``site`` stands for the caller's lines, if the user's code does not make the call.
+        """
         __tracebackhide__ = True
         with self.halting:
-            yield from self._make_call(name, caller)
+            yield from self._make_call(name, caller, site)
 
-    def _make_call(self, name: CallName, caller: FrameType) -> Iterator[CallRecord]:
+    def _make_call(self, name: CallName, caller: FrameType, site: CallSite) -> Iterator[CallRecord]:
         __tracebackhide__ = True
         self._continue_unwinding(caller)
         if self.is_procedure:
             self._foreign_clocks.look()
         record = self._begin_call(name, caller)
+        if site:
+            record.site = record.stack = site
         try:
             self._pass_held_write_before(record)
             with self._in_call(record) as call:
