@@ -180,7 +180,8 @@ def test_fixtures_meet_no_injection_and_survive_a_kill(tmp_path):
     assert "is killed" in session.reports["test_failed_coroutine_counts_twice"]
 
 
-def test_a_claim_holds_from_its_line_until_the_cluster_is_at_rest(tmp_path):
+def test_a_claim_holds_from_its_line_until_the_cluster_is_at_rest(tmp_path, monkeypatch):
+    monkeypatch.delenv("WAVETANK_FULL_REPORTS")
     (tmp_path / "web.yaml").write_text(WEB)
     session = run_project(
         tmp_path,

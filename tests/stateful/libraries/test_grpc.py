@@ -41,10 +41,8 @@ def real_results():
 
 @pytest.mark.parametrize("program", PROGRAMS, ids=lambda each: each.__name__)
 def test_a_program_sees_what_it_does_with_grpcio_and_etcd(program, real_results):
-    assert (
-        once(lambda self: list(program(urlsplit(self.etcd_url).netloc)), Etcd)
-        == real_results[program]
-    )
+    seen = once(lambda self: list(program(urlsplit(self.etcd_url).netloc)), Etcd)
+    assert seen == real_results[program]
 
 
 def test_the_stand_ins_lack_no_abstract_method():
