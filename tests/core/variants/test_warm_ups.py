@@ -159,3 +159,30 @@ def test_equal_warm_up_is_checked_once_and_counted_each_time():
     assert start(with_cluster_config(config, objects=()))[0] != history
     clear_initial_state_cache()
     assert start(config)[0] is not history
+
+
+LATE_PROBE = """
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: late}
+spec:
+  selector: {matchLabels: {app: late}}
+  template:
+    metadata: {labels: {app: late}}
+    spec:
+      containers:
+      - name: app
+        image: app:v1
+        readinessProbe: {tcpSocket: {port: 80}, initialDelaySeconds: 400}
+"""
+
+
+@pytest.mark.slow
+def test_a_warm_up_waits_for_a_late_first_probe(tank_simulation, tmp_path):
+    (tmp_path / "late.yaml").write_text(LATE_PROBE)
+    given = with_cluster_config(tank_simulation(tmp_path / "late.yaml").state.config, warm_up=0)
+    shared = WarmUps(KUBE)
+    restrict = partial(CONVERGED.apply, KUBE, warm_ups=shared)
+    space = AssumptionSpace(KUBE, given, restrict, {}, VARIABLE, shared)
+    for assumptions in space.alternatives():
+        assert space.config_under(assumptions).warm_up
