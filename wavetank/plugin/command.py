@@ -24,6 +24,7 @@ from wavetank.core.traces.saved_tests import saved_test
 from wavetank.core.traces.trace import Trace
 from wavetank.core.traces.trace_file import read_trace
 from wavetank.invariants.evaluation import Finding
+from wavetank.plugin.patch_file import PATCH_PLUGIN
 from wavetank.plugin.replays import Replay
 from wavetank.plugin.trace_tests import missing_test_error, runs_machine_itself, select_test
 from wavetank.stateful.base import MachineClass
@@ -68,6 +69,7 @@ def pytest_cmdline_main(config: pytest.Config) -> Generator[None, object, object
     """Collect only the job's files, in this process."""
     _neutralise(config.option, _job_of(config))
     config.args = list(config.option.file_or_dir)
+    config.pluginmanager.set_blocked(PATCH_PLUGIN)  # it would delete the last run's fixes
     config.pluginmanager.register(_Session(_job_of(config)))
     return (yield)
 

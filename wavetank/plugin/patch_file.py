@@ -25,6 +25,8 @@ if TYPE_CHECKING:
     from wavetank.manifests.fixes.merging import FixRecord
 
 
+PATCH_PLUGIN = "wavetank-patch-file"
+
 FIXES_ATTRIBUTE = "wavetank_fixes"
 """On the report of a failed test: its verified fixes."""
 

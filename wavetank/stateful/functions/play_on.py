@@ -110,6 +110,7 @@ def _come_to_rest(execution: Execution[Any], rule_run: RuleRun) -> None:
         time.sleep(SECONDS_PER_LOOK)
     else:
         _wait_until_quiet(execution)
+    execution.check_last_action()  # the claims end before the procedure returns
 
 
 def _wait_until_quiet(execution: Execution[Any]) -> None:
