@@ -18,6 +18,7 @@ from tests.support.clock import HANG_SECONDS
 from wavetank.core.interception.patches import Patches
 from wavetank.core.interrupts import deadlines
 from wavetank.stateful.calls.concurrency import runtime
+from wavetank.stateful.calls.processes import signals
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(HANG_SECONDS, method="signal")]
 
@@ -32,7 +33,8 @@ def interrupt(request):
             if request.param == signal.SIGALRM:
                 for timer in deadlines._alarm.timers[:1]:  # pytest-timeout's is the first
                     timer.due = 0
-            signal.raise_signal(request.param)
+            # As from outside: a signal that the user's code sends stays in its simulated process.
+            signals._FUNCTIONS["raise_signal"].real(request.param)
 
     send.is_sent = False
     send.expected = KeyboardInterrupt if request.param == signal.SIGINT else pytest.fail.Exception
