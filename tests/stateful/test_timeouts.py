@@ -9,6 +9,7 @@ from hypothesis.stateful import invariant
 from tests.stateful.apps import deployment, run_test
 from tests.support.clock import HANG_SECONDS, compute_forever
 from wavetank.stateful import RaftMachine, procedure, within_seconds
+from wavetank.stateful.calls.processes import signals
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(HANG_SECONDS, method="signal")]
 
@@ -48,7 +49,8 @@ def test_an_interrupt_in_a_finalizer_is_not_lost(app):
     class Collecting(app(deployment(replicas=1))):
         @procedure
         def collect(self):
-            weakref.finalize(set(), signal.raise_signal, signal.SIGTERM)
+            from_outside = signals._FUNCTIONS["raise_signal"].real
+            weakref.finalize(set(), from_outside, signal.SIGTERM)
             self.run_for(1)
             assert self.state.pods_of("web")
 
