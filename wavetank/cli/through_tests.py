@@ -56,7 +56,7 @@ def outcome_of(path: Path, outcomes: Outcomes) -> Replayed | None:
 
 
 def _test_files(files: Sequence[Path], tests: Sequence[SavedTest]) -> tuple[Path, ...]:
-    """Return the files that pytest has to import. If no name tells, any may be a renamed test."""
+    """Return the files that pytest has to import. If no name matches, any may have the test."""
     saved_names = {each.file.name for each in tests}
     existing = [each for each in dict.fromkeys(files) if each.is_file() and each.name != _CONFTEST]
     likely = (

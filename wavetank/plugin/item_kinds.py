@@ -1,4 +1,4 @@
-"""Tells which of pytest's items are tests of a simulation."""
+"""Decides which of pytest's items are tests of a simulation."""
 
 from __future__ import annotations
 

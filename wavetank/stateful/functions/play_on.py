@@ -20,7 +20,7 @@ CALLS_USERS_FUNCTIONS = True
 """Makes the threads that run the event loops of fixtures simulated ones."""
 
 QUIET_SECONDS = 120
-"""While threads run, a cluster is at rest once it has not changed for this long."""
+"""While threads run, a cluster is idle once it has not changed for this long."""
 
 QUIET_SECONDS_WITH_FAULTS = 480
 """That time while a fault is in place. The pods of a lost node are evicted after 350 seconds."""
@@ -31,7 +31,7 @@ SECONDS_FOR_THREADS = 600
 SECONDS_PER_LOOK = 60
 
 MAX_SECONDS = 3600
-"""Threads may keep a cluster changing for ever."""
+"""Threads may keep a cluster changing forever."""
 
 HEALING = "heal()"
 
@@ -45,23 +45,23 @@ def wait_for_threads(rule_run: RuleRun) -> None:
 
 
 def play_on(execution: Execution[Any], rule_run: RuleRun, line: SourceLine) -> None:
-    """Come to rest with the faults in place. That is one more call, which can get faults too."""
+    """Wait until the cluster is idle, with its faults. That is one more call, with injections."""
     __tracebackhide__ = True
     if execution.definitions.kind is MachineKind.CLUSTER:
         execution.time.schedule.order = execution.order_after_function
     with _running_loops(rule_run), _as_call(rule_run, AFTER_FUNCTION, line):
         rule_run.log.state_after_function = execution.run.state
-        _come_to_rest(execution, rule_run)
+        _wait_until_idle(execution, rule_run)
 
 
 def heal(execution: Execution[Any], rule_run: RuleRun, line: SourceLine) -> None:
-    """End the faults that are in place, and come to rest."""
+    """End the faults that are in place, and wait until the cluster is idle."""
     __tracebackhide__ = True
     rule_run.enter(Stage.FIXTURES)
     if any(execution.time.held_repairs()):
         with _running_loops(rule_run), _as_call(rule_run, HEALING, line):
             heal_faults(execution, None, ())
-            _come_to_rest(execution, rule_run)
+            _wait_until_idle(execution, rule_run)
 
 
 @contextmanager
@@ -100,7 +100,7 @@ def _stopping(loop: Any, thread: Thread, rule_run: RuleRun) -> Iterator[None]:
             thread.join()
 
 
-def _come_to_rest(execution: Execution[Any], rule_run: RuleRun) -> None:
+def _wait_until_idle(execution: Execution[Any], rule_run: RuleRun) -> None:
     """Threads run only while the procedure waits in their scheduler, and have their own timers."""
     __tracebackhide__ = True
     time = execution.time
