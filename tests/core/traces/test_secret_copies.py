@@ -279,7 +279,7 @@ def test_no_output_has_a_variable_from_a_secret(source, capsys, monkeypatch):
     written = {"__name__": __name__}
     exec(test, written)
     expected = {"TOKEN": "from the environment", "PIN": "redacted"}
-    assert written["Application"].read_options.variables == expected
+    assert written["APPLICATION"]["read_options"].variables == expected
 
 
 def test_a_variable_is_hidden_without_the_flux_object_that_reads_its_secret():

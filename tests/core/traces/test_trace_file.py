@@ -72,7 +72,7 @@ BAD = {
     "empty": ("", "truncated"),
     "a list": ("[]", "not a trace"),
     "foreign": ('{"apiVersion": "v1", "kind": "Pod"}', "not a trace"),
-    "newer": (_trace_json_with(version=17), "$.version: 17; this wavetank reads versions 1 to 16"),
+    "newer": (_trace_json_with(version=18), "$.version: 18; this wavetank reads versions 1 to 17"),
     "no version": (_trace_json_without("version"), "$.version"),
     "unknown field": (
         _trace_json_with(evidense=[]),

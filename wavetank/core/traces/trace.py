@@ -16,10 +16,11 @@ from wavetank.model.interface import Action
 from wavetank.model.values import frozen
 from wavetank.version import __version__
 
-TRACE_VERSION = 16
+TRACE_VERSION = 17
 """The format of new traces.
 
-Format 15 stores a renamed invariant under its former name (``former_names``).
+Format 16 lacks the traces of test functions, and the kills of single clients.
+Format 15 also stores a renamed invariant under its former name (``former_names``).
 It has the values of a rule's arguments, but not their choices or their origin in a Bundle.
 It does not state the feature gate that a StatefulSet's ``maxUnavailable`` turned on, nor the
 flags that were off by default.
