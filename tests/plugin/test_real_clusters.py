@@ -341,9 +341,11 @@ ROUTES = """
 import pytest
 import shipped
 from hypothesis.stateful import rule
+from wavetank import KubeConfig
 from wavetank.stateful import RunbookMachine, procedure
 
 class Base(RunbookMachine):
+    config = KubeConfig()
     built_in_rules = False
     vary = ()
 

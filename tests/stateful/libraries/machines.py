@@ -7,6 +7,7 @@ from http.client import HTTPConnection
 from urllib.parse import urlsplit
 
 from tests.stateful.concurrency import machines
+from wavetank import KubeConfig
 
 CONFIG_MAPS = "/api/v1/namespaces/default/configmaps"
 
@@ -30,6 +31,8 @@ def request(url, method, path, body=None, timeout=None):
 
 
 class Kube(machines.Kube):
+    config = KubeConfig()
+
     def send(self, method, path, body=None, timeout=None):
         return request(self.api_url, method, path, body, timeout)
 

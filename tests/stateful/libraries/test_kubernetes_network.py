@@ -136,6 +136,7 @@ def test_a_watch_ends_at_its_timeout():
 
 
 class WithControlPlane(Kube):
+    config = None
     control_plane = ControlPlaneConfig(hosts=3)
     faults = {}
 

@@ -10,12 +10,23 @@ from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.model.api.custom_resources import CustomResourceDefinition
 from wavetank.model.api.json_text import parse_json_object
 from wavetank.model.apiserver.rendering import HttpResponse
-from wavetank.model.cluster.clients import FAULT_RESPONSES, Call, Responded, WatchOpened
+from wavetank.model.cluster.clients import (
+    FAULT_RESPONSES,
+    Call,
+    Responded,
+    WatchEventsDelivered,
+    WatchOpened,
+)
 from wavetank.model.cluster.cluster import CLIENTS_PROCESS, ControlPlane
 from wavetank.model.cluster.servers import etcd_catch_up_actions
 from wavetank.model.interface import Action, Observation
 from wavetank.stateful.clients.network import SLOW_FAILURE_SECONDS
 from wavetank.stateful.execution.execution import Execution
+from wavetank.stateful.libraries.example_workload import (
+    refuse_example_as_target,
+    refuse_example_in_events,
+    refuse_example_in_list,
+)
 
 TIMED_OUT = FAULT_RESPONSES["lost"]
 
@@ -45,14 +56,25 @@ class RunBackend:
         """Take an action, and return its observation of this class."""
         __tracebackhide__ = True
         self._execution.advance(action, as_is=True)
-        return _first(self._execution.run.observed, kind)
+        observed = _first(self._execution.run.observed, kind)
+        if isinstance(observed, WatchEventsDelivered):
+            refuse_example_in_events(self._execution, observed.events)
+        return observed
 
     def call(self, call: Call) -> HttpResponse | str:
         """Return the response to a resource request, or the name of the watch that it opens."""
         __tracebackhide__ = True
-        execution = self._execution
         if call.body and "/secrets" in call.path:
             self._hide_values(call.body)
+        refuse_example_as_target(self._execution, call)
+        response = self._send(call)
+        if isinstance(response, HttpResponse):
+            refuse_example_in_list(self._execution, response)
+        return response
+
+    def _send(self, call: Call) -> HttpResponse | str:
+        __tracebackhide__ = True
+        execution = self._execution
         with execution.as_one_step():  # the user's records lack the outcome until the call returns
             self._catch_up()
             earlier = set(self.plane.processes[CLIENTS_PROCESS].running)
