@@ -7,6 +7,7 @@ drivers choose what its containers do.
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Any
 
 from attrs import field
@@ -37,6 +38,34 @@ def _to_bytes(size: int | str) -> int:
         raise ValueError(f"expected bytes or a quantity such as 100Mi, found {size!r}") from None
 
 
+def _to_timed_lines(
+    lines: Iterable[str | tuple[int, str]] | None,
+) -> tuple[tuple[int, str], ...] | None:
+    """Give each line its second. One without follows the line before it. Raises ``ValueError``."""
+    if lines is None:
+        return None
+    expected = 'logs: expected a list such as ["started", (30, "half done")]'
+    if not isinstance(lines, list | tuple):
+        raise ValueError(f"{expected}, found {lines!r:.60}")
+    timed: list[tuple[int, str]] = []
+    for line in lines:
+        earliest = timed[-1][0] if timed else 0
+        match line:
+            case str():
+                timed.append((earliest, line))
+            case (int(seconds), str(text)) if seconds >= earliest:
+                timed.append((seconds, text))
+            case _:
+                raise ValueError(f"{expected}, in the order of time, found {line!r:.60}")
+    return tuple(timed)
+
+
+def _to_lines(lines: Iterable[str]) -> tuple[str, ...]:
+    if not isinstance(lines, list | tuple) or not all(isinstance(each, str) for each in lines):
+        raise ValueError(f"logs_at_exit: expected a list of strings, found {lines!r:.60}")
+    return tuple(lines)
+
+
 @records_stated("opens_after", "stops_in")
 @frozen
 class Behaviour:
@@ -64,6 +93,10 @@ class Behaviour:
       container of a Job, whose work is not done, and 0 for a server.
     - ``serves_after``: when it starts to respond, if its ports open earlier. Until then, only a
       ``tcpSocket`` probe succeeds.
+    - ``logs``: the lines that it prints, as in ``["started", (30, "half done")]``. With None, it
+      prints one line at its start, unless it has ``logs_at_exit``.
+    - ``logs_at_exit``: the lines that it prints last, if it exits with its own ``exit_code``. In
+      any line, ``$(NAME)`` is a variable of its ``env``, and ``$(HOSTNAME)`` is its pod's name.
     - ``explicit``: the fields that are named although they have their default value. Machines,
       plain tests and ``check`` set this. With None, every field counts as named.
 
@@ -90,6 +123,8 @@ class Behaviour:
     closes_after: int | None = field(default=None, validator=_validate_nonnegative_seconds)
     sigterm_exit_code: int | None = None
     serves_after: int | None = field(default=None, validator=_validate_nonnegative_seconds)
+    logs: tuple[tuple[int, str], ...] | None = field(default=None, converter=_to_timed_lines)
+    logs_at_exit: tuple[str, ...] = field(default=(), converter=_to_lines)
     explicit: tuple[str, ...] | None = field(default=None, kw_only=True, repr=False)
 
     @property

@@ -49,6 +49,7 @@ class ContainerRun:
     - ``started_at``: the start time in seconds on the node's clock; None before the first start.
     - ``exit_code``, ``finished_at``: the code and time of the latest exit; None if it never exited.
     - ``ends_with``: the code with which this run will exit; None if it runs until it is stopped.
+    - ``started_before``: the start time of the run before the latest one, for its log.
     - ``image``: the image of its latest run; "" if the machine knows of none.
 
     The remaining fields add detail for a container whose image has a scripted ``behaviour``.
@@ -123,6 +124,7 @@ class ContainerRun:
         default=None, metadata=UNDIGESTED_STATE
     )
     differing_at_start: FrozenMap[str, FrozenMap[str, Revision]] = FrozenMap()
+    started_before: Mark | None = field(default=None, metadata={"digest": False})
 
 
 def container_type_of(container: Container, *, is_init: bool) -> str:
@@ -163,6 +165,7 @@ def mark_started(
         ready=healthy and not probed and run.stage != "init",
         restarts=restarts,
         started_at=now,
+        started_before=run.started_at,
         answered_in=(),
         unmet_needs=(),
         probe_failed_at=run.probe_failed_at if run.is_held_unready else None,

@@ -15,7 +15,7 @@ from functools import lru_cache
 from typing import Any, Protocol
 from urllib.parse import unquote
 
-from attrs import evolve, frozen
+from attrs import evolve, field, frozen
 
 from wavetank.core.errors import BadInput
 from wavetank.http_api import discovery, openapi
@@ -35,22 +35,23 @@ from wavetank.model.api.custom_resources import CustomResourceDefinition
 from wavetank.model.api.json_mapping import FrozenJson, freeze, thaw
 from wavetank.model.api.json_text import load_json, parse_json_object
 from wavetank.model.api.kind_table import Kind
+from wavetank.model.api.pod import Pod
 from wavetank.model.api.rbac import User
 from wavetank.model.api.schema.tables import RELEASE
 from wavetank.model.apiserver.authorization import check_authorization, request_attributes
 from wavetank.model.apiserver.options import parse_query
-from wavetank.model.apiserver.rendering import HttpResponse, failure_response
+from wavetank.model.apiserver.rendering import HttpError, HttpResponse, failure_response
 from wavetank.model.apiserver.routes import parse_api_path
 from wavetank.model.apiserver.watching import WatchEvent
 from wavetank.model.cluster.clients import Call
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.pod_logs import LogStream, open_log, parse_log_options, read_log
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.identity_cache import IdentityKey, memoize_recent_calls
 
 METHODS = ("GET", "HEAD", "POST", "PUT", "PATCH", "DELETE")
 HEALTH_PATHS = ("/healthz", "/livez", "/readyz")
 UNSUPPORTED_SUBRESOURCES = {
-    "log": "simulated containers have no logs",
     "exec": "simulated containers cannot run commands",
     "attach": "simulated containers cannot run commands",
     "portforward": "simulated containers do not support port forwarding",
@@ -109,6 +110,16 @@ class ServerResponse:
     content_type: str = JSON_MEDIA_TYPE
     headers: tuple[tuple[str, str], ...] = ()
     late: float = 0
+
+
+@frozen
+class FollowedLog(ServerResponse):
+    """The ``content`` of a log so far, and the ``stream`` of the rest.
+
+    A server that sends only the content ends the log early, as a real one may.
+    """
+
+    stream: LogStream = field(kw_only=True, eq=False)
 
 
 @frozen
@@ -222,6 +233,8 @@ def handle_request(
             return _serve_token_request(
                 session, request, tokens, unquote(account[1]), unquote(account[2])
             )
+        if log := _LOG_PATH.fullmatch(path):
+            return _serve_log(session, request, unquote(log[1]), unquote(log[2]))
         if subresource in UNSUPPORTED_SUBRESOURCES:
             return error_response(
                 501, f"{subresource}: {UNSUPPORTED_SUBRESOURCES[subresource]}", "NotImplemented"
@@ -235,6 +248,7 @@ def handle_request(
 
 
 _TOKEN_PATH = re.compile(r"/api/v1/namespaces/([^/]+)/serviceaccounts/([^/]+)/token")
+_LOG_PATH = re.compile(r"/api/v1/namespaces/([^/]+)/pods/([^/]+)/log/?")
 _LEGACY_WATCH_PATH = re.compile(r"(/api/[^/]+/|/apis/[^/]+/[^/]+/)watch/")
 """The legacy ``/watch/`` path prefix, which predates the ``watch`` query parameter."""
 
@@ -249,6 +263,7 @@ def _is_handled_by_model(path: str) -> bool:
     parts = [unquote(part) for part in path.split("/") if part]
     return (
         _is_resource_path(parts)
+        and not _LOG_PATH.fullmatch(path)
         and _core_subresource(parts) not in UNSUPPORTED_SUBRESOURCES
         and all(parts[1] != review.group for review in discovery.REVIEW_RESOURCES)
     )
@@ -468,6 +483,36 @@ def _serve_resource(
         return WatchStream(answer, form, include, limit)
     data = convert_response(session, thaw(answer.body), form, include)
     return ServerResponse(answer.code, _dump_json(data), headers=tuple(answer.headers.items()))
+
+
+def _serve_log(
+    session: Backend, request: IncomingRequest, namespace: str, name: str
+) -> ServerResponse:
+    """Respond with a pod's log. The API server reads the pod with its own permissions."""
+    if request.method not in ("GET", "HEAD"):
+        return error_response(
+            405, "the server does not allow this method on the requested resource"
+        )
+    path, _, query = request.target.partition("?")
+    try:
+        options = parse_log_options(parse_query(query), name)
+        found = session.call(
+            _interned_call(client_name(request), "GET", path.rpartition("/log")[0])
+        )
+        assert isinstance(found, HttpResponse)
+        if not found.ok:
+            return from_model_response(found)
+        if (pod := session.plane.object(Pod, f"{namespace}/{name}")) is None:
+            return error_response(404, f'pods "{name}" not found')
+        stream = open_log(session.plane, pod, options)
+    except HttpError as error:
+        return from_model_response(error.answer)
+    if stream is None:
+        return ServerResponse(204, b"", "text/plain")
+    lines, stream = read_log(session.plane, stream)
+    if stream.is_over or request.method == "HEAD":
+        return ServerResponse(200, b"".join(lines), "text/plain")
+    return FollowedLog(200, b"".join(lines), "text/plain", stream=stream)
 
 
 def convert_response(

@@ -45,7 +45,7 @@ def send_request(
         ("GET", "/api/v1/nosuchthing", 404, "NotFound"),
         ("GET", "/apis/no.such.group/v1/things", 404, "NotFound"),
         ("GET", "//../../etc/passwd", 404, "NotFound"),
-        ("GET", f"{PODS}/web/log", 501, "NotImplemented"),
+        ("GET", f"{PODS}/web/exec", 501, "NotImplemented"),
         ("GET", f"{PODS}?labelSelector=(((", 400, "BadRequest"),
         ("GET", f"{PODS}?limit=x", 400, "BadRequest"),
         ("GET", f"{PODS}?watch=1&resourceVersionMatch=x", 422, "Invalid"),

@@ -14,6 +14,7 @@ from typing import Protocol
 
 from wavetank.http_api.handler import (
     BadRequestError,
+    FollowedLog,
     IncomingRequest,
     ServerResponse,
     WatchStream,
@@ -22,6 +23,7 @@ from wavetank.http_api.handler import (
 from wavetank.http_api.wire import (
     RequestParser,
     encode_chunk,
+    encode_head,
     encode_response,
     encode_stream_head,
 )
@@ -56,6 +58,9 @@ class ConnectionHandler(Protocol):
     def watches(self, connection: Connection, stream: WatchStream) -> None:
         """Register a watch that was opened on this connection."""
 
+    def follows(self, connection: Connection, log: FollowedLog) -> None:
+        """Register a log that this connection follows."""
+
     def reads_again(self) -> None:
         """Resume event delivery after a slow watch client has caught up."""
 
@@ -66,12 +71,12 @@ class ConnectionHandler(Protocol):
 class Connection(asyncio.Protocol):
     """The server's end of a client connection.
 
-    - ``stream``: the watch that the connection carries, or None while it serves ordinary requests.
+    - ``stream``: the watch or log that it carries, or None while it serves ordinary requests.
     - ``is_held``: whether writing is paused because the client has not read earlier data.
     """
 
     def __init__(self, server: ConnectionHandler) -> None:
-        self.stream: WatchStream | None = None
+        self.stream: WatchStream | FollowedLog | None = None
         self.is_held = False
         self._server, self._requests = server, RequestParser()
         self._transport: asyncio.Transport
@@ -172,13 +177,27 @@ class Connection(asyncio.Protocol):
             if self._has_ended:
                 self._transport.close()
             return
-        if answer.late:
+        if isinstance(answer, FollowedLog):
+            self._begin_log(answer)
+        elif answer.late:
             self._waits = True
             loop = asyncio.get_running_loop()
             loop.call_later(answer.late, self._say, request, answer, keep_alive)
         else:
             self._say(request, answer, keep_alive)
         self._server.follow_up(request)
+
+    def _begin_log(self, log: FollowedLog) -> None:
+        self.stream = log
+        headers = [("Content-Type", log.content_type)]
+        if self._requests.is_chunked:
+            headers.append(("Transfer-Encoding", "chunked"))
+        self._transport.write(encode_head(200, tuple(headers), keeps=False))
+        if log.content:
+            self.tell(log.content)
+        self._server.follows(self, log)
+        if self._has_ended:
+            self._transport.close()
 
     def _say(self, request: IncomingRequest, answer: ServerResponse, keeps: bool) -> None:
         """Write a response, then schedule the next request or close the connection."""
@@ -204,11 +223,11 @@ class Connection(asyncio.Protocol):
     # -- Watches ----------------------------------------------------------------------------------
 
     def tell(self, content: bytes) -> None:
-        """Write encoded watch events."""
+        """Write encoded watch events, or lines of a log."""
         self._transport.write(encode_chunk(content, is_chunked=self._requests.is_chunked))
 
     def finish(self) -> None:
-        """End the watch response and close the connection."""
+        """End the streaming response and close the connection."""
         if not self._transport.is_closing():
             self.tell(b"")
             self._transport.close()

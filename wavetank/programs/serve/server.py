@@ -18,6 +18,7 @@ from attrs import evolve
 from wavetank.core.servers.secret_path import new_secret_path, target_below
 from wavetank.http_api.handler import (
     BadRequestError,
+    FollowedLog,
     IncomingRequest,
     ServerResponse,
     WatchStream,
@@ -35,6 +36,7 @@ from wavetank.programs.serve.connections import Connection, ResponseOrStream
 from wavetank.programs.serve.cross_origin import cross_origin_refusal_reason
 from wavetank.programs.serve.fault_schedule import FaultSchedule
 from wavetank.programs.serve.faults import FaultInjector
+from wavetank.programs.serve.followed_logs import FollowedLogs
 from wavetank.programs.serve.session import Session
 from wavetank.programs.serve.time_mode import (
     BOOKMARK_INTERVAL_S,
@@ -110,6 +112,7 @@ class SessionServer:
             session.struck, session.fault_client = self.faults.fate.struck, fault_client
         session.alter = self._alter
         self._open_watches: dict[str, _OpenWatch] = {}
+        self._logs = FollowedLogs()
         self._connections: set[Connection] = set()
         self._tasks: set[asyncio.Task[None]] = set()
         self._wake_clock = asyncio.Event()
@@ -194,6 +197,7 @@ class SessionServer:
                     CLIENT_QUIET_PERIOD_S if self._active_webhook_calls else remaining
                 )
             waits = self.session.waits or (self.faults is not None and self.faults.waits)
+            waits = waits or self._logs.awaits_time(self.session.plane)
             idle_limit = PENDING_TIMER_IDLE_LIMIT_S if waits else IDLE_LIMIT_S
             if self._is_client_polling:  # a client is polling for a change
                 self._idle_seconds = min(self._idle_seconds, idle_limit - 1)
@@ -228,12 +232,18 @@ class SessionServer:
             watch.timeout = loop.call_later(stream.seconds, self._on_watch_timeout, watch)
         self._deliver()
 
+    def follows(self, connection: Connection, log: FollowedLog) -> None:
+        """Send a log's further lines. Time passes for them, however long the cluster was idle."""
+        self._logs.add(connection, log.stream)
+        self._idle_seconds = 0
+
     def reads_again(self) -> None:
         """Resume event delivery after a slow watch client has caught up."""
         self._deliver()
 
     def _deliver(self) -> None:
-        """Send pending events to every open watch, skipping clients that are not reading."""
+        """Send pending events and lines of logs, skipping clients that are not reading."""
+        self._logs.deliver(self.session.plane)
         for name, watch in tuple(self._open_watches.items()):
             if watch.connection.is_held or watch.converting:
                 continue
@@ -314,7 +324,9 @@ class SessionServer:
     def left(self, connection: Connection) -> None:
         """Unregister a closed connection and end its watch."""
         self._connections.discard(connection)
-        watch = connection.stream and self._open_watches.get(connection.stream.watch)
+        self._logs.discard(connection)
+        stream = connection.stream
+        watch = self._open_watches.get(stream.watch) if isinstance(stream, WatchStream) else None
         if watch and watch.connection is connection:
             self._end(watch)
 
