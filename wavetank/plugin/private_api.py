@@ -52,15 +52,15 @@ def set_up_fixture(item: pytest.Function, name: str) -> object:
     return item._request.getfixturevalue(name)
 
 
-def set_up_definition(item: pytest.Function, fixture: pytest.FixtureDef[Any]) -> None:
-    """Set up one of a test's fixtures, and not those that override it."""
+def set_up_definition(item: pytest.Function, fixture: pytest.FixtureDef[Any]) -> object:
+    """Return the value of one of a test's fixtures, and set up none that overrides it."""
     name = fixture.argname
     definitions = fixture_definitions(item)  # a copy: parametrized tests share the original
     known = list(definitions.get(name, ()))
     if fixture in known:
         definitions[name] = known[: known.index(fixture) + 1]
         vars(item._request)["_arg2fixturedefs"] = definitions
-    set_up_fixture(item, name)
+    return set_up_fixture(item, name)
 
 
 def forget_fixtures(item: pytest.Function) -> None:

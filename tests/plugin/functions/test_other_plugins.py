@@ -56,8 +56,48 @@ ASYNC_FIXTURES = """
     async def test_failed_too_late(tank, keeper):
         tank.claim(lambda state: state.get("ConfigMap", "hits").data["n"] == "1", within=10)
 
+    @pytest.mark.tank(lost_replies=True)
+    async def test_passed_a_task_meets_no_injection(tank, keeper):
+        await asyncio.sleep(30)
+        assert read(tank) == 1
+        tank.kubectl.create(config_map("other"))
+
     @pytest.mark.tank(restart_after=5)
-    async def test_error_kill(tank, api): ...
+    async def test_failed_a_kill_repeats_a_write(tank, api):
+        await add(api)
+        await api.list_namespaced_config_map("default")
+        assert read(tank) == 1
+
+    async def beat(beats):
+        while True:
+            await asyncio.sleep(1)
+            beats.append(asyncio.current_task())
+
+    @pytest.fixture
+    async def ticks(tank):
+        ticks = []
+        task = asyncio.create_task(beat(ticks))
+        yield ticks
+        task.cancel()
+
+    @pytest.fixture
+    def events():
+        return []
+
+    @pytest.mark.tank(restart_after=5)
+    async def test_passed_a_kill_ends_only_the_tasks_of_the_test(tank, api, ticks, events):
+        assert not events
+        assert len(ticks) == 0 or len(ticks) >= 4
+        async with asyncio.TaskGroup() as group:
+            beating = group.create_task(beat(events))
+            try:
+                await api.patch_namespaced_config_map("hits", "default", {"data": {"n": "1"}})
+                tank.kubectl.patch("configmap/hits", {"data": {"n": "2"}})
+                await api.create_namespaced_config_map("default", config_map(f"c{len(ticks)}"))
+            finally:
+                events.append("finally")
+                beating.cancel()
+        assert read(tank) == 2
 
     async def test_passed_afterwards():
         await asyncio.sleep(0)
@@ -75,7 +115,23 @@ def test_asynchronous_fixtures(tmp_path, plugin, options):
     pytest.importorskip(plugin)
     session = run_project(tmp_path, ASYNC_FIXTURES, *options.split())
     session.assert_named_outcomes()
-    assert len(session.traces) == 2
+    assert len(session.traces) == 3
+
+
+def test_a_loop_that_outlasts_the_test_is_refused(tmp_path):
+    pytest.importorskip("pytest_asyncio")
+    source = """
+        @pytest.fixture
+        async def name(tank):
+            return "web"
+
+        async def test_failed_wide_loop(tank, name): ...
+        """
+    scopes = [f"asyncio_default_{each}_loop_scope=module" for each in ("fixture", "test")]
+    options = [part for each in ("asyncio_mode=auto", *scopes) for part in ("-o", each)]
+    session = run_project(tmp_path, source, *options)
+    assert 'set loop_scope="function"' in session.reports["test_failed_wide_loop"]
+    assert not session.traces
 
 
 def test_pytest_mock(tmp_path):

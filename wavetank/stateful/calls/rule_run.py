@@ -10,7 +10,7 @@ from __future__ import annotations
 import sys
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import ExitStack, contextmanager, nullcontext
+from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext
 from functools import partial
 from inspect import unwrap
 from math import ceil
@@ -186,7 +186,10 @@ class RuleRun:
         note_gap(self._execution.gaps, f"procedure {self.name}", "" if has_acted else gap)
 
     def _run_to_end[T](
-        self, call: Callable[[dict[str, Any]], T | None], arguments: dict[str, Any]
+        self,
+        call: Callable[[dict[str, Any]], T | None],
+        arguments: dict[str, Any],
+        until_restart: Callable[[], AbstractContextManager[None]] = nullcontext,
     ) -> T | None:
         __tracebackhide__ = True
         unchanged = arguments
@@ -205,8 +208,9 @@ class RuleRun:
         self.warn_of_handler(unwind)
         if (error := unwind.error) is not None:
             raise error.with_traceback(error.__traceback__ or unwind.origin or unwind.__traceback__)
-        self._wait_for_restart()
-        return self._run_to_end(call, unchanged)
+        with until_restart():
+            self._wait_for_restart()
+        return self._run_to_end(call, unchanged, until_restart)
 
     def warn_of_handler(self, unwind: Unwind) -> None:
         """Warn if only force could end the code."""
@@ -263,8 +267,16 @@ class RuleRun:
         if self.clients is not None:
             self.clients.procedure.serves_fixture = stage is not Stage.FUNCTION
 
-    def run_function(self, function: Callable[..., object], arguments: dict[str, Any]) -> None:
-        """Call a test function, and again after a kill, which its fixtures survive."""
+    def run_function(
+        self,
+        function: Callable[..., object],
+        arguments: dict[str, Any],
+        until_restart: Callable[[], AbstractContextManager[None]],
+    ) -> None:
+        """Call a test function, and again after a kill, which its fixtures survive.
+
+        ``until_restart`` surrounds the time between the kill and that second call.
+        """
         __tracebackhide__ = True
         process = self.process
         assert process is not None
@@ -278,7 +290,7 @@ class RuleRun:
                     raise failure_of_exit(request, is_plain_test=False) from None
 
         self.enter(Stage.FUNCTION)
-        self._run_to_end(call, arguments)
+        self._run_to_end(call, arguments, until_restart)
 
     def check_claims(self) -> None:
         """Check the claims, of which one is new. No handler can catch a violation."""
@@ -602,10 +614,16 @@ class RuleRun:
 
     def new_record(self, name: str, site: CallSite) -> CallRecord:
         """Return the record of a call that begins now."""
-        task = self.clients and self.clients.running
-        is_of_fixture = self.stage is Stage.FIXTURES or bool(task and task.serves_fixture)
+        is_of_fixture = self.stage is Stage.FIXTURES or self._is_in_fixtures_task
         steps = len(self._execution.run.actions)
         return CallRecord(name, site, self.second, steps, is_of_fixture=is_of_fixture)
+
+    @property
+    def _is_in_fixtures_task(self) -> bool:
+        task = self.clients and self.clients.running
+        if task and (task.serves_fixture or task.kind is TaskKind.CONNECTION):
+            return task.serves_fixture
+        return self.runtime is not None and self.runtime.is_in_fixtures_coroutine
 
     def _place_before(self, record: CallRecord) -> Place:
         """Return the first place of a call that is about to be made."""

@@ -9,19 +9,23 @@ from attrs import frozen
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine
+    from wavetank.stateful.calls.processes.shared_loop import SharedLoop
 
 
 class Runs(Protocol):
     """Performs the parts of each run."""
 
-    def set_up(self, machine: ModelMachine[Any]) -> None:
-        """Set up the function-scoped fixtures, with this value for ``tank``."""
+    def set_up(self, machine: ModelMachine[Any]) -> SharedLoop | None:
+        """Set up the function-scoped fixtures, with this value for ``tank``.
+
+        Return their event loop, if the function has to run on it.
+        """
 
     def note_fixture_error(self, error: BaseException) -> None:
         """Keep the exception of a fixture. That is a mistake, so ``BadInput`` ends the search."""
 
-    def call(self, arguments: Mapping[str, Any]) -> None:
-        """Call the function with those, and with the drawn arguments."""
+    def call(self, arguments: Mapping[str, Any]) -> object:
+        """Call the function with those and the drawn arguments. Return its coroutine, if any."""
 
     def tear_down(self) -> None:
         """Tear down as many of the fixtures as have been set up."""

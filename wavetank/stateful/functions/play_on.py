@@ -49,7 +49,7 @@ def play_on(execution: Execution[Any], rule_run: RuleRun, line: SourceLine) -> N
     __tracebackhide__ = True
     if execution.definitions.kind is MachineKind.CLUSTER:
         execution.time.schedule.order = execution.order_after_function
-    with _running_loops(rule_run), _as_call(rule_run, AFTER_FUNCTION, line):
+    with running_loops(rule_run), _as_call(rule_run, AFTER_FUNCTION, line):
         rule_run.log.state_after_function = execution.run.state
         _wait_until_idle(execution, rule_run)
 
@@ -59,7 +59,7 @@ def heal(execution: Execution[Any], rule_run: RuleRun, line: SourceLine) -> None
     __tracebackhide__ = True
     rule_run.enter(Stage.FIXTURES)
     if any(execution.time.held_repairs()):
-        with _running_loops(rule_run), _as_call(rule_run, HEALING, line):
+        with running_loops(rule_run), _as_call(rule_run, HEALING, line):
             heal_faults(execution, None, ())
             _wait_until_idle(execution, rule_run)
 
@@ -73,7 +73,7 @@ def _as_call(rule_run: RuleRun, name: str, line: SourceLine) -> Iterator[None]:
 
 
 @contextmanager
-def _running_loops(rule_run: RuleRun) -> Iterator[None]:
+def running_loops(rule_run: RuleRun) -> Iterator[None]:
     """Let the tasks that an asynchronous fixture has started go on, as its threads do."""
     __tracebackhide__ = True
     assert rule_run.runtime is not None

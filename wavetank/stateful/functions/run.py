@@ -6,9 +6,11 @@ last through the function.
 
 from __future__ import annotations
 
+import asyncio
 import sys
 from collections import Counter
 from contextlib import nullcontext
+from functools import partial
 from inspect import unwrap
 from typing import Any, NoReturn
 
@@ -16,6 +18,7 @@ from wavetank.core.errors import BadInput
 from wavetank.invariants.invariant import is_user_declared
 from wavetank.stateful.base import ModelMachine
 from wavetank.stateful.calls.failure_kinds import is_test_failure
+from wavetank.stateful.calls.processes.shared_loop import SharedLoop
 from wavetank.stateful.calls.rule_errors import is_violation
 from wavetank.stateful.calls.rule_run import RuleRun
 from wavetank.stateful.calls.stages import Stage
@@ -24,11 +27,14 @@ from wavetank.stateful.claims.claims import Claim
 from wavetank.stateful.claims.own_invariants import is_failed_assertion
 from wavetank.stateful.functions.claims import KnownClaims, NewClaims
 from wavetank.stateful.functions.function import SearchedFunction
-from wavetank.stateful.functions.play_on import heal, play_on, wait_for_threads
+from wavetank.stateful.functions.play_on import heal, play_on, running_loops, wait_for_threads
 from wavetank.stateful.hypothesis_api.given_tests import inner_test
 from wavetank.stateful.options.definitions import MachineKind
 from wavetank.stateful.runtime.callers import NotSimulated, users_line
 from wavetank.stateful.user_code.call_sites import SourceLine
+
+CALLS_USERS_FUNCTIONS = True
+"""Simulates the event loop that this module creates for an asynchronous function."""
 
 
 class FunctionRun:
@@ -93,15 +99,18 @@ class FunctionRun:
 
     def _run_to_verdict(self, arguments: dict[str, Any]) -> None:
         __tracebackhide__ = True
-        self._set_up()
+        loop = self._set_up()
         kinds_of_fixtures = self._kinds
 
         def call(**values: Any) -> None:
             __tracebackhide__ = True
             self._kinds = kinds_of_fixtures.copy()  # after a kill, it makes its claims again
-            self._test.runs.call(values)
+            result = self._test.runs.call(values)
+            if asyncio.iscoroutine(result):
+                run_coroutine = asyncio.run if loop is None else loop.run
+                run_coroutine(result)
 
-        self._rule_run.run_function(call, arguments)
+        self._rule_run.run_function(call, arguments, partial(running_loops, self._rule_run))
         wait_for_threads(self._rule_run)
         if self._has_new_claims:
             raise NewClaims
@@ -111,12 +120,12 @@ class FunctionRun:
         if has_claims or self._test.has_teardown:
             heal(self._execution, self._rule_run, self._line)
 
-    def _set_up(self) -> None:
+    def _set_up(self) -> SharedLoop | None:
         __tracebackhide__ = True
         running = self._execution.running
         self._rule_run.enter(Stage.FIXTURES)
         try:
-            self._test.runs.set_up(self._machine)
+            loop = self._test.runs.set_up(self._machine)
             self._rule_run.stopper.raise_if_stopped()
         except BaseException as raised:
             error = _error_of(raised)
@@ -124,6 +133,10 @@ class FunctionRun:
             if not (is_own or isinstance(error, SystemExit)):
                 raise
             self._end_with_mistake(error)
+        if loop is not None:
+            assert self._rule_run.runtime is not None
+            self._rule_run.runtime.share_loop(loop)
+        return loop
 
     def _end_with_mistake(self, error: BaseException) -> NoReturn:
         __tracebackhide__ = True

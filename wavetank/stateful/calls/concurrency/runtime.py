@@ -39,6 +39,7 @@ from wavetank.stateful.calls.processes.exit_handlers import patch_exit_handlers
 from wavetank.stateful.calls.processes.identity import patch_identity, patch_thread_lists
 from wavetank.stateful.calls.processes.processes import Process, Processes
 from wavetank.stateful.calls.processes.resources import count_file_changes, patch_resources
+from wavetank.stateful.calls.processes.shared_loop import SharedLoop
 from wavetank.stateful.calls.processes.signals import Signals
 from wavetank.stateful.calls.user_clock import loop_time, patches_of_test
 from wavetank.stateful.module_state.discovery import Variable
@@ -89,6 +90,7 @@ class Runtime(ExitStack):
         self._late_tasks: list[asyncio.Task[Any]] = []
         self._pools = ThreadPools(self, processes.owner_of_pool)
         self._thread_count = 0
+        self._shared_loop: SharedLoop | None = None
         self._patched: set[object] = set()
         self._locks: Locks
         self._asyncio_tasks: AsyncioTasks
@@ -357,7 +359,28 @@ class Runtime(ExitStack):
         self._work_for_caller()
         task = task or scheduler.add(TaskKind.CONNECTION, serve)
         task.act_for(scheduler.present, self.origin(caller))
+        task.serves_fixture |= self.is_in_fixtures_coroutine
         return task
+
+    # The event loop that a test function shares with its fixtures.
+
+    def share_loop(self, loop: SharedLoop) -> None:
+        """Record that the function will run on it."""
+        self._shared_loop = loop
+
+    @property
+    def is_in_fixtures_coroutine(self) -> bool:
+        """Whether the caller is a task of asyncio that a fixture has left on that loop."""
+        return self._shared_loop is not None and self._shared_loop.is_in_fixtures_task
+
+    def halt_coroutines_of_function(self) -> None:
+        """Follow its kill. The pools of the fixtures learn which connections have ended."""
+        if self._shared_loop is None:
+            return
+        self._shared_loop.halt_function()
+        for connection in self._connections:
+            if connection.has_ended:
+                connection.on_change()
 
     # Failures.
 

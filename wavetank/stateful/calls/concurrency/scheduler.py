@@ -443,7 +443,8 @@ class Scheduler:
         if kind is TaskKind.THREAD or any(self._queue[n - 1].wait is None for n in own):
             self._show_log()
         task = Task(kind, name, parent.client, function, parent.origin, thread)
-        task.serves_fixture = task.is_of_fixture = parent.serves_fixture
+        task.is_of_fixture = parent.serves_fixture or self._runtime.is_in_fixtures_coroutine
+        task.serves_fixture = task.is_of_fixture
         self._queue.insert(max(own, default=0), task)
         return task
 

@@ -126,6 +126,7 @@ class ProcedureProcess:
             if self.is_killed:
                 if self.clients is not None:
                     self.clients.lifetimes.kill_function()
+                self.runtime.halt_coroutines_of_function()
                 self.runtime.release_locks_of(self._rule_run)
                 undo(self.clients.lifetimes.users_frames() if self.clients else ())
                 self.is_killed = False

@@ -1,0 +1,145 @@
+"""Performs each run of a test function through its pytest item: set-up, call and teardown."""
+
+from __future__ import annotations
+
+import os
+import shutil
+from collections.abc import Callable, Mapping
+from contextlib import ExitStack
+from functools import partial
+from inspect import isasyncgenfunction, iscoroutinefunction, ismethod
+from pathlib import Path
+from types import SimpleNamespace
+from typing import Any, cast
+
+import pytest
+
+from wavetank.plugin import private_api
+from wavetank.plugin.tank_fixture import FIXTURE_ERROR_KEY, MACHINE_KEY
+from wavetank.stateful.base import ModelMachine
+from wavetank.stateful.calls.processes.shared_loop import SharedLoop
+from wavetank.stateful.hypothesis_api.given_tests import inner_test
+from wavetank.stateful.user_code.call_sites import is_users_file
+
+CALLS_USERS_FUNCTIONS = True
+"""Simulates the event loop that another plugin creates for a run."""
+
+
+class ItemRuns:
+    """The ``Runs`` of an ``item``."""
+
+    def __init__(self, item: pytest.Function) -> None:
+        self._item = item
+        self._function = item.function
+        self._is_async = iscoroutinefunction(inner_test(self._function))
+        definitions = private_api.fixture_definitions(item)
+        fixtures = (each for overrides in definitions.values() for each in overrides)
+        self._shares_loop = self._is_async and any(map(_needs_loop_in_run, fixtures))
+        folders = definitions.get("tmp_path", ())
+        self._has_pytests_folder = bool(folders) and not any(map(is_users_fixture, folders))
+        self._bound: tuple[object, ...] = ()
+        self._teardown = ExitStack()
+        self._folders: dict[int, Path] = {}
+
+    def set_up(self, machine: ModelMachine[Any]) -> SharedLoop | None:
+        """Set up the function-scoped fixtures."""
+        __tracebackhide__ = True
+        item = self._item
+        finalizers = ExitStack()
+        self._teardown.enter_context(private_api.own_finalizers(item, finalizers.callback))
+        item.stash[MACHINE_KEY] = machine
+        self._teardown.callback(item.stash.__delitem__, MACHINE_KEY)
+        self._teardown.enter_context(finalizers)
+        private_api.forget_fixtures(item)
+        if "caplog" in item.fixturenames:
+            caplog: Any = private_api.set_up_fixture(item, "caplog")
+            caplog.clear()
+        self._bound = (item.obj.__self__,) if ismethod(item.obj) else ()
+        if self._has_pytests_folder:
+            self._set_up_folder()
+        if self._is_async and not self._shares_loop:
+            pytest.Function.setup(item)  # a plugin's event loop may have a wider scope
+        else:
+            type(item).setup(item)
+        if self._is_async:
+            _skip_unless_asyncio(item.funcargs.get("anyio_backend", "asyncio"))
+        return self._loop_of_fixtures() if self._shares_loop else None
+
+    def _set_up_folder(self) -> None:
+        """Give ``tmp_path`` the same name in each run, since calls and objects may contain it."""
+        with pytest.MonkeyPatch.context() as patches:
+            if (folder := self._folders.get(os.getpid())) is not None:  # a worker has its own
+                shutil.rmtree(folder, ignore_errors=True)
+                folder.mkdir(mode=0o700, exist_ok=True)
+                patches.setattr(pytest.TempPathFactory, "mktemp", lambda *_, **__: folder)
+            created = private_api.set_up_fixture(self._item, "tmp_path")
+            self._folders[os.getpid()] = cast("Path", created)
+
+    def _loop_of_fixtures(self) -> SharedLoop:
+        """Let their plugin run a stand-in for the test, which takes note of its surroundings."""
+        __tracebackhide__ = True
+        item = self._item
+        found: list[SharedLoop] = []
+
+        async def note_loop(**_: object) -> None:
+            found.append(SharedLoop())
+
+        has_given = hasattr(self._function, "hypothesis")
+        with pytest.MonkeyPatch.context() as patches:
+            patches.setattr(item, "obj", _like_given(note_loop, (), {}) if has_given else note_loop)
+            type(item).runtest(item)
+        return found[0]
+
+    def note_fixture_error(self, error: BaseException) -> None:
+        """Keep it for the report."""
+        self._item.stash[FIXTURE_ERROR_KEY] = error
+
+    def call(self, arguments: Mapping[str, Any]) -> object:
+        """Call the function."""
+        __tracebackhide__ = True
+        item = self._item
+        if hasattr(self._function, "hypothesis"):
+            item.obj = _like_given(inner_test(self._function), self._bound, arguments)
+        if self._is_async:
+            return item.obj(**private_api.fixture_arguments(item))
+        type(item).runtest(item)
+        return None
+
+    def tear_down(self) -> None:
+        """Run the fixtures' finalizers."""
+        __tracebackhide__ = True
+        self._teardown.close()
+
+
+def is_users_fixture(fixture: pytest.FixtureDef[Any]) -> bool:
+    """Return whether neither pytest nor a plugin defines it."""
+    code = getattr(fixture.func, "__code__", None)
+    return code is not None and is_users_file(code.co_filename)
+
+
+def _needs_loop_in_run(fixture: pytest.FixtureDef[Any]) -> bool:
+    is_async = iscoroutinefunction(fixture.func) or isasyncgenfunction(fixture.func)
+    return is_async and fixture.scope == "function"
+
+
+def _like_given(
+    test: Callable[..., Any], bound: tuple[object, ...], arguments: Mapping[str, Any]
+) -> Callable[..., Any]:
+    """Return a function like that of ``@given``, whose inner test a plugin may replace."""
+    handle = SimpleNamespace(inner_test=partial(test, *bound))
+
+    def call(**fixtures: object) -> Any:
+        __tracebackhide__ = True
+        return handle.inner_test(**fixtures, **arguments)
+
+    vars(call)["hypothesis"] = handle
+    if bound:
+        vars(call)["__self__"] = bound[0]
+    return call
+
+
+def _skip_unless_asyncio(backend: Any) -> None:
+    """anyio runs each test on all the libraries that are installed."""
+    name = backend if isinstance(backend, str) else backend[0]
+    if name != "asyncio":
+        pytest.skip(f"wavetank simulates asyncio, and not {name}")
