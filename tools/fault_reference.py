@@ -20,6 +20,8 @@ FAULTS = {
     "cut_node": ("a node", HEALED),
     "lose_zone": ('a zone: `"zone-a"`', HEALED),
     "exhaust_memory": ("a pod", "until healed if its node hangs, or else one restart"),
+    "kill_pod": ('a pod, and `"OOMKilled"` or `"Evicted"`', "one restart, or it is not undone"),
+    "reject_pod": ("none", "one pod"),
     "reclaim_spot_nodes": ("none", "it is not undone"),
     "out_of_capacity": ('a key of `node_pools`: `"*"`', HEALED),
     "container_crashes": ('a pod: `"default/web-0-1"`', "until the kubelet restarts it"),
@@ -83,6 +85,8 @@ FAULT_NOTES = """\
   can also repair it earlier.
 - Under [fair time](machines.md#simulated-time), a relist and a delayed response come after
   all other work, but before time passes.
+- `kill_pod` and `reject_pod` share one limit, and either name in `faults` allows both. They also
+  hit the [pods that your code creates](../launchers.md#kill-the-pod).
 - `lose_readiness` and `container_crashes` share one limit, the larger if you give two.
   `container_crashes` alone allows only crashes. `lose_readiness` alone allows both; add
   `container_crashes=0` to prevent that.

@@ -255,7 +255,7 @@ def _encoded_line(at: int, index: int, text: str, options: LogOptions) -> bytes:
 
 
 def has_log_changed(plane: ControlPlane, stream: LogStream) -> bool:
-    """Return whether the stream's run has ended, or its kubelet has stopped or resumed answering."""
+    """Return whether the run has ended, or its kubelet has stopped or resumed answering."""
     is_silent = _is_silent(plane, stream.node)
     if is_silent or stream.silent_since is not None:
         return is_silent == (stream.silent_since is None)

@@ -33,6 +33,7 @@ from wavetank.model.interface import Observation, Transition
 from wavetank.model.kubelet.kubelet import kubelet_process_name
 from wavetank.model.machines.container_timeline import exit_due_containers, next_container_exit_time
 from wavetank.model.machines.machine import Machine, Sandbox
+from wavetank.model.machines.observed import PodRejected
 from wavetank.model.semantic_types import NodeName, ProcessName
 
 Observations = tuple[Observation, ...]
@@ -196,6 +197,13 @@ def with_sandbox(plane: ControlPlane, node: NodeName, sandbox: Sandbox) -> Contr
     return with_process(plane, evolve(kubelet, queue=enqueue(kubelet.queue, (sandbox.key,))))
 
 
+def with_pending_rejection(plane: ControlPlane, *, is_pending: bool) -> ControlPlane:
+    """Tell every kubelet whether to reject its next pod. The first that does so ends that."""
+    for machine in plane.machines.values():
+        plane = with_machine(plane, evolve(machine, rejects_next_pod=is_pending))
+    return plane
+
+
 def _apply_process_step(
     plane: ControlPlane,
     controller: Controller,
@@ -205,6 +213,10 @@ def _apply_process_step(
     process, machine = result.process, result.machine
     processes = plane.processes.set(process.name, process)
     observations += result.observed
+    may_reject = machine is not None and machine.rejects_next_pod
+    if may_reject and any(isinstance(each, PodRejected) for each in result.observed):
+        plane = with_pending_rejection(plane, is_pending=False)
+        machine = machine and evolve(machine, rejects_next_pod=False)
     if machine is None or machine is plane.machines[controller.node]:
         return Transition(evolve(plane, processes=processes), observations)
     if plane.config.simulates_cascades:

@@ -17,6 +17,7 @@ from wavetank.model.cluster.kubectl_read import kubectl_read_rule
 from wavetank.model.cluster.memory_exhaustion import memory_exhaustion_rule
 from wavetank.model.cluster.node_pool import node_pool_rules
 from wavetank.model.cluster.node_supply import NODE_SUPPLY_RULES
+from wavetank.model.cluster.pod_kills import POD_KILL_RULES
 from wavetank.model.cluster.process_actions import process_rules
 from wavetank.model.cluster.rare_user_operations import rare_user_operation_rules
 from wavetank.model.cluster.real_components import real_component_rules
@@ -61,4 +62,5 @@ def control_plane_rules(cast: ControllerRegistry) -> tuple[Row[ControlPlane], ..
         *worker_operation_rules(cast),
         kubectl_read_rule(cast),
         kubectl_create_rule(cast),
+        *POD_KILL_RULES,
     )

@@ -31,6 +31,7 @@ from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.kubelet.containers import KubeletMemory
+from wavetank.model.kubelet.pressure import SYSTEM_CRITICAL_PRIORITY
 from wavetank.model.kubelet.resize import restore_allocation, with_container_statuses
 from wavetank.model.machines.commands import InspectMachine, UpdateSandbox
 from wavetank.model.machines.container import ContainerRun
@@ -75,6 +76,8 @@ def admit_new_pod(view: View, pod: Pod) -> Program[Effect, Any, str | None]:
     """
     machine: Machine = _reserve_for_static_pods((yield InspectMachine()), pod)
     pod = restore_allocation(machine, pod)
+    if machine.rejects_next_pod and not _is_critical(machine, pod):
+        return "OutOfcpu" if effective_requests(pod.spec).get("cpu") else "OutOfpods"
     reason = admission_rejection_reason(machine, pod, cached_or_initial_node(view, machine))
     if not needs_live_recheck(reason):
         return reason or _port_rejection_reason(view, machine, pod)
@@ -84,6 +87,12 @@ def admit_new_pod(view: View, pod: Pod) -> Program[Effect, Any, str | None]:
     machine = _reserve_for_static_pods((yield InspectMachine()), pod)
     reason = admission_rejection_reason(machine, pod, live.obj)
     return reason or _port_rejection_reason(view, machine, pod)
+
+
+def _is_critical(machine: Machine, pod: Pod) -> bool:
+    """A kubelet preempts other pods for a critical one (pkg/kubelet/preemption)."""
+    is_static = any(key_of(each) == key_of(pod) for each in machine.static)
+    return is_static or pod.spec.priority >= SYSTEM_CRITICAL_PRIORITY
 
 
 def _port_rejection_reason(view: View, machine: Machine, pod: Pod) -> str | None:

@@ -23,6 +23,7 @@ from .clients.kubectl.requests import RejectedRequestWarning as RejectedRequestW
 from .clients.node_operations import NodeOperationResult as NodeOperationResult
 from .clients.worker_nodes import WorkerAnswer as WorkerAnswer
 from .clients.worker_nodes import Workers as Workers
+from .execution.container_history import RunOfContainer as RunOfContainer
 from .machines import ClusterMachine as ClusterMachine
 from .machines import ConsensusMachine as ConsensusMachine
 from .machines import EtcdMachine as EtcdMachine

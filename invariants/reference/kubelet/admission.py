@@ -254,6 +254,7 @@ def kubelet_rejects_only_pods_that_do_not_fit(
                 yield f"{event.sentence()}, although the node is not shutting down"
         elif (
             event.reason != "Evicted"
+            and not before.machines[event.node].rejects_next_pod
             and event.uid not in without_room
             and _fits_on_machine(
                 after.machines[event.node],
@@ -403,7 +404,8 @@ def kubelet_admits_bound_pods_that_fit(
 ) -> Iterator[str]:
     """A kubelet does not reject a pod for resources if all pods bound to the node fit on it."""
     for event in observed:
-        if not event.reason.startswith(OUT_OF_RESOURCE_PREFIX):
+        is_injected = before.machines[event.node].rejects_next_pod
+        if is_injected or not event.reason.startswith(OUT_OF_RESOURCE_PREFIX):
             continue
         if _pods_fit_allocatable(
             _bound_pods(before, event.node).values(), before.machines[event.node].node

@@ -22,6 +22,7 @@ from wavetank.model.interface import Model, Row
 
 REQUIREMENTS = {
     "exhaust_memory": "a running pod",
+    "kill_pod": "a running pod",
     "reclaim_spot_nodes": "Nodes with a spot label, such as karpenter.sh/capacity-type: spot",
     "out_of_capacity": "node_pools",
     "lose_zone": "nodes with the label topology.kubernetes.io/zone",

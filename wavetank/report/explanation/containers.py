@@ -15,6 +15,7 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.cluster_import import UNREADY_GATE
 from wavetank.model.cluster.containers import BecomeReady, LoseReadiness, Overload
 from wavetank.model.cluster.observed import ApiEvent
+from wavetank.model.cluster.pod_kills import KillPod
 from wavetank.model.cluster.probe_needs import unmet_needs
 from wavetank.model.cluster.quorums import lacks_quorum, quorum_size
 from wavetank.model.controllers.attach_detach import (
@@ -287,6 +288,11 @@ class _ContainerExplainer:
             now = step.before.node_time(self._pod.spec.node_name)
             if probe := killed.stopped_for or evaluate_probes(self._container, killed, now).failed:
                 return self._kill_cause(probe, killed)
+        if step and isinstance(step.action, KillPod):
+            text = f"was OOMKilled{self._restarts()}"
+            if step.action.reason != OOM_KILLED:
+                text = "was evicted by its kubelet"
+            return self._cause(CauseKind.EXITED, text, step=step)
         limit = self._container.limits.get("memory")
         of_pod = pod_memory_limit(self._pod.spec)
         before = step and self._run_in(step.before)

@@ -16,6 +16,7 @@ from wavetank.model.cluster.cluster_import import is_node_unreachable
 from wavetank.model.cluster.kubectl import is_drainable
 from wavetank.model.cluster.memory_exhaustion import MemoryExhausted
 from wavetank.model.cluster.node_copies import zone_of
+from wavetank.model.cluster.pod_kills import KillPod
 from wavetank.model.cluster.worker_operations import WORKER_STOPS
 from wavetank.model.cluster.worker_status import worker_status
 from wavetank.model.controllers.taint_eviction import min_toleration_seconds, toleration_seconds_for
@@ -153,6 +154,9 @@ def explain_pressure_eviction(history: History, pod: Pod) -> Iterator[Cause]:
         yield pod_cause(CauseKind.NODE_PRESSURE, history.plane, pod, text)
         return
     plane = history.steps[index].before
+    if isinstance(fault := history.steps[index].action, KillPod):
+        yield pod_cause(CauseKind.EXITED, plane, pod, text, trigger=fault)
+        return
     resource = "memory" if "memory" in message else "ephemeral-storage"
     now, sandboxes = plane.node_time(node), plane.machines[node].pods
     usage = {uid: pod_resource_usage(each, resource, now) for uid, each in sandboxes.items()}

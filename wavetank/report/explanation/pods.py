@@ -5,12 +5,14 @@ from __future__ import annotations
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.cluster.cluster import ControlPlane
+from wavetank.model.cluster.pod_kills import RejectPod
 from wavetank.model.kubelet.admission import NODE_AFFINITY_REASON, NODE_PORTS_REASON
 from wavetank.model.kubelet.node_shutdown import NODE_SHUTDOWN_REASON
+from wavetank.model.machines.observed import PodRejected
 from wavetank.report.explanation.causes import Cause, CauseKind, pod_cause
 from wavetank.report.explanation.containers import explain_containers, sandbox_of
 from wavetank.report.explanation.deletions import explain_deletion
-from wavetank.report.explanation.history import History
+from wavetank.report.explanation.history import History, Step
 from wavetank.report.explanation.node_supply import explain_reclaim, explain_wait_for_node
 from wavetank.report.explanation.nodes import (
     explain_lost_node,
@@ -43,7 +45,7 @@ def explain_pod(history: History, pod: Pod) -> tuple[Cause, ...]:
     is_gone = stored is None or stored.metadata.uid != pod.metadata.uid
     pod = pod if is_gone else stored
     if is_rejected_by_kubelet(pod):
-        return (_explain_kubelet_rejection(plane, pod),)
+        return (_explain_kubelet_rejection(history, pod),)
     if causes := tuple(explain_pressure_eviction(history, pod)):
         return causes
     on_node = sandbox_of(plane, pod)
@@ -75,9 +77,18 @@ def explain_pod(history: History, pod: Pod) -> tuple[Cause, ...]:
     return (pod_cause(CauseKind.STARTING, plane, pod, text), *explain_wait_for_node(history, pod))
 
 
-def _explain_kubelet_rejection(plane: ControlPlane, pod: Pod) -> Cause:
+def _is_injected_rejection(step: Step, pod: Pod) -> bool:
+    rejections = (each for each in step.observed if isinstance(each, PodRejected))
+    own = next((each for each in rejections if each.uid == pod.metadata.uid), None)
+    return own is not None and step.before.machines[own.node].rejects_next_pod
+
+
+def _explain_kubelet_rejection(history: History, pod: Pod) -> Cause:
+    plane = history.plane
     reason = pod.status.reason
     text = f"was rejected by the kubelet of {pod.spec.node_name}: {reason}"
+    if history.last_step(lambda step: _is_injected_rejection(step, pod)) is not None:
+        return pod_cause(CauseKind.EXITED, plane, pod, text, trigger=RejectPod())
     if reason == NODE_AFFINITY_REASON:
         field = "spec.nodeSelector" if pod.spec.node_selector else "spec.affinity.nodeAffinity"
     elif reason == NODE_PORTS_REASON:

@@ -20,6 +20,7 @@ from wavetank.model.cluster.controller_registry import KUBELET_PREFIX
 from wavetank.model.cluster.failures import Crash
 from wavetank.model.cluster.host_faults import SlowDisk
 from wavetank.model.cluster.memory_exhaustion import ExhaustMemory
+from wavetank.model.cluster.pod_kills import RejectPod
 from wavetank.model.cluster.process_actions import Restart
 from wavetank.model.cluster.spot_nodes import ReclaimSpotNodes
 from wavetank.model.faults import fault_label
@@ -87,7 +88,7 @@ def inject_extra_fault(
     run = execution.run
     _note_target(execution, fault, target)
     row, limit = _checked_fault_rule(run, fault, target), fault_named(run.model, fault)
-    if hasattr(row.action, "pod") or not is_library_class(row.action):
+    if hasattr(row.action, "pod") or row.action is RejectPod or not is_library_class(row.action):
         execution.uses.note(Use.PODS)
     grant = partial(allow_extra_fault, run, limit, row.name)
     granted = execution.with_raised_limit((limit, row.name), grant)
@@ -158,7 +159,7 @@ def _note_target(execution: Execution[Any], fault: str, target: tuple[Any, ...])
         watcher.note_etcd_clients(f"injects {fault}")
     action = rule.action
     field = next((each.name for each in attrs.fields(action)), "")  # type: ignore[arg-type]
-    if action in (ExhaustMemory, ReclaimSpotNodes):
+    if action in (ExhaustMemory, ReclaimSpotNodes, RejectPod):
         watcher.note_everything(f"injects {fault}, which any workload may suffer from")
     elif field in ("node", "zone") or any(str(e).startswith(KUBELET_PREFIX) for e in target):
         # Without a target, each call may hit another node.

@@ -19,6 +19,7 @@ from wavetank.stateful.execution.availability import (
     ControlPlaneMeter,
     WorstAvailability,
 )
+from wavetank.stateful.execution.container_history import ContainerHistory
 from wavetank.stateful.execution.event_objects import EventLog
 from wavetank.stateful.uses import Use, Uses
 
@@ -33,6 +34,7 @@ class Watchers:
 
     - ``outages``: separates accepted failures of requests from new ones, if the machine takes any.
     - ``events``: the components' Events, as far as the user's code has read them.
+    - ``containers``: the runs of containers.
     - ``outage_timers``: that of each claim about the control plane, by the claim's name.
     """
 
@@ -41,6 +43,7 @@ class Watchers:
         self._uses = uses
         self.outages = None if setup.accepted is None else RunOutages(setup.accepted)
         self.events = EventLog()
+        self.containers = ContainerHistory(setup.start)
         self.outage_timers: dict[str, OutageTimer] = {}
         self._meter: AvailabilityMeter | None = None
         self._control_plane_meter: ControlPlaneMeter | None = None
@@ -51,6 +54,7 @@ class Watchers:
         fork = Watchers(self._setup, self._uses)
         if self.outages is not None:
             fork.outages = RunOutages(self.outages.accepted, list(self.outages.disturbances))
+        fork.containers = self.containers.fork()
         fork.outage_timers = {name: copy(each) for name, each in self.outage_timers.items()}
         return fork
 
@@ -63,6 +67,7 @@ class Watchers:
         if self._setup.assumptions is not None:
             self._note_boots(control_plane_of(run.state))
         self.events.note_step(before, run)
+        self.containers.note_step(before, action, run)
         if self._meter is not None:
             self._meter.observe(control_plane_of(run.state))
         if self._control_plane_meter is not None:

@@ -22,7 +22,11 @@ if TYPE_CHECKING:
 CERTIFICATES_COST = 30
 """The work of loading the trusted certificates, as a number of a cluster's small steps."""
 
-_STARTS_PROCESS = "starts a process, which no schedule controls; call a Python function"
+_STARTS_PROCESS = (
+    "starts a process, which no schedule controls; call a Python function, or run the process's "
+    "code in a thread, as in Thread(target=watcher.run) with a queue.Queue for Airflow's "
+    "KubernetesJobWatcher"
+)
 _WAITS_REALLY = "waits in the kernel, as trio does, which is not simulated; use asyncio or threads"
 
 _PROBING_MODULES = ("platform", "uuid", "ctypes")
