@@ -10,6 +10,7 @@ from typing import Any
 
 from wavetank.http_api.handler import (
     UNSUPPORTED_SUBRESOURCES,
+    FollowedLog,
     IncomingRequest,
     ServerResponse,
     WatchStream,
@@ -29,6 +30,7 @@ from wavetank.stateful.libraries.calls import Calls, Outcome
 from wavetank.stateful.libraries.http_requests import read_request
 from wavetank.stateful.libraries.kube_backend import TIMED_OUT, RunBackend
 from wavetank.stateful.libraries.kube_decoding import RepeatedResponses
+from wavetank.stateful.libraries.kube_logs import ServedLog
 from wavetank.stateful.libraries.kube_texts import (
     attributes_of,
     describe_request,
@@ -108,6 +110,8 @@ class KubeServer:
         match outcome.response:
             case WatchStream() as stream:
                 ServedWatch(calls, backend, stream, self._dropped).serve(describe_target(access))
+            case FollowedLog() as log:
+                ServedLog(calls, log).serve(describe_target(access))
             case ServerResponse() as response:
                 peer.send(encode_response(response, keeps=False, is_head=request.method == "HEAD"))
             case None:
