@@ -34,6 +34,12 @@ CONTINUE_EXPIRED_MESSAGE = (
     "a new list without the continue parameter, or go on with the one of this answer."
 )
 
+COMPACTION_SECONDS = 300
+"""An API server compacts etcd this often, up to the revision of its previous compaction.
+
+A revision therefore lasts at least this long (apiserver/pkg/storage/etcd3/compact.go).
+"""
+
 
 @frozen
 class ListResult:
@@ -77,11 +83,11 @@ def fetch_list(route: Route, options: ListOptions) -> Subroutine:
         if revision > newest.revision:
             message = VERSION_TOO_LARGE_MESSAGE.format(wanted=revision, now=newest.revision)
             return failure_response(504, message, causes=(_VERSION_TOO_LARGE_CAUSE,))
-        return _expired_response(options.start)
+        return expired_list_response(options.start)
     return _paginate(reply.kvs, revision or reply.revision, options)
 
 
-def _expired_response(start: str) -> HttpResponse:
+def expired_list_response(start: str) -> HttpResponse:
     """Return 410 Expired; a paginated list gets a token to continue at the current revision."""
     if not start:
         return failure_response(410, VERSION_TOO_OLD_MESSAGE)

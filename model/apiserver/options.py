@@ -169,7 +169,7 @@ def parse_list_options(query: Mapping[str, str], route: Route) -> ListOptions:
     if token:
         if version:
             raise Unreadable("specifying resource version is not allowed when using continue")
-        revision, start = _decode_continue_token(token)
+        revision, start = decode_continue_token(token)
         return ListOptions(predicate, limit, start, revision, EXACT)
     if version == 0:
         limit = 0
@@ -200,7 +200,8 @@ def encode_continue_token(revision: int, start: str) -> str:
     return f"{revision}.{start.encode().hex()}"
 
 
-def _decode_continue_token(token: str) -> tuple[int, str]:
+def decode_continue_token(token: str) -> tuple[int, str]:
+    """Return the revision and the key of a continue token. Raises :class:`Unreadable`."""
     revision, _, start = token.partition(".")
     try:
         return int(revision), bytes.fromhex(start).decode()

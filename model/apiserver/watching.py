@@ -45,6 +45,15 @@ from wavetank.model.values import frozen
 INITIAL_EVENTS_END = "k8s.io/initial-events-end"
 """The annotation on the bookmark that follows a watch's initial events."""
 
+BOOKMARK_SECONDS = 60
+"""The time between two bookmarks (``defaultBookmarkFrequency`` in storage/cacher/cacher.go)."""
+
+MIN_WATCH_SECONDS = 1800
+"""A server ends a watch without ``timeoutSeconds`` after one to two times this.
+
+That is ``--min-request-timeout`` (``ListResource`` in apiserver/pkg/endpoints/handlers/get.go).
+"""
+
 
 @frozen
 class WatchEvent:
@@ -147,14 +156,23 @@ def _run_against_cache(subroutine: Subroutine, cache: WatchCache) -> Any:
 def next_events(watch: Watch, cache: WatchCache) -> tuple[Watch, tuple[WatchEvent, ...]]:
     """Return the watch advanced to the cache's revision, and the events up to there, in order.
 
-    If the events cannot be converted, the watch ends without an ERROR event.
+    If the events cannot be converted, the watch ends without an ERROR event. It ends likewise after
+    the last events of a custom kind whose CRD is gone (``tearDown`` in
+    apiextensions-apiserver/pkg/apiserver/customresource_handler.go).
     """
     if watch.is_over:
         return watch, ()
     advanced, events = _advance_watch(watch, cache)
     if events and _is_conversion_failing(watch.route, cache, watch.admission):
         return evolve(watch, is_over=True), ()
+    if _has_lost_crd(watch.route, cache):
+        return evolve(advanced, is_over=True), events
     return advanced, events
+
+
+def _has_lost_crd(route: Route, cache: WatchCache) -> bool:
+    is_custom = route.row.schema is not None
+    return is_custom and _run_against_cache(cached_crd_of(route.row), cache) is None
 
 
 def _advance_watch(watch: Watch, cache: WatchCache) -> tuple[Watch, tuple[WatchEvent, ...]]:

@@ -34,13 +34,12 @@ from wavetank.model.cluster.replicated_etcd import (
     time_out_handler,
 )
 from wavetank.model.cluster.servers import OfApiServer
+from wavetank.model.etcd.errors import REQUEST_TIMED_OUT
 from wavetank.model.etcd.requests import Txn
 from wavetank.model.interface import Rule
 from wavetank.model.raft.node import NO_MEMBER
 from wavetank.model.semantic_types import MemberId, ProcessName
 from wavetank.model.values import frozen
-
-REQUEST_TIMED_OUT = "etcdserver: request timed out"
 
 _SEND, _RETRY = "send", "retry"
 

@@ -51,6 +51,8 @@ LEARNER_NOT_READY = "etcdserver: can only promote a learner member which is in s
 TOO_MANY_LEARNERS = "etcdserver: too many learner members in cluster"
 NOT_SUPPORTED_FOR_LEARNER = "etcdserver: rpc not supported for learner"
 NO_LEADER = "etcdserver: no leader"
+LEADER_CHANGED = "etcdserver: leader changed"
+REQUEST_TIMED_OUT = "etcdserver: request timed out"
 NOT_LEADER = "etcdserver: not leader"
 BAD_TRANSFEREE = "etcdserver: bad leader transferee"
 

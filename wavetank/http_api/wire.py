@@ -111,10 +111,14 @@ def encode_response(answer: ServerResponse, *, keeps: bool = True, is_head: bool
     return encode_head(answer.code, head, keeps=keeps) + (b"" if is_head else answer.content)
 
 
-def encode_stream_head(*, is_chunked: bool = True, code: int = 200) -> bytes:
-    """Return the headers of a streaming watch response. The connection closes when it ends."""
+def encode_stream_head(*, is_chunked: bool = True, code: int = 200, keeps: bool = False) -> bytes:
+    """Return the headers of a streaming watch response.
+
+    Unless it ``keeps`` the connection, as a real server does, ``http.client`` gives up its socket.
+    Another thread then finds none to shut down, and so cannot stop the watch.
+    """
     chunked = (("Transfer-Encoding", "chunked"),) if is_chunked else ()
-    return encode_head(code, (("Content-Type", "application/json"), *chunked), keeps=False)
+    return encode_head(code, (("Content-Type", "application/json"), *chunked), keeps=keeps)
 
 
 def encode_chunk(content: bytes, *, is_chunked: bool = True) -> bytes:

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 CALLS_USERS_FUNCTIONS = True
 """Gives a procedure that an installed package defines the simulated clock."""
 
-_OPTION_NAMES = "restart_after, lost_replies and within"
+_OPTION_NAMES = "restart_after, lost_replies, silent_watches and within"
 
 
 @overload
@@ -38,6 +38,7 @@ def procedure[F: Callable[..., Any]](
     *,
     restart_after: int | None = None,
     lost_replies: bool = False,
+    silent_watches: bool = False,
     within: int | None = None,
     **arguments: SearchStrategy[Any],
 ) -> Callable[[F], F]: ...
@@ -49,6 +50,7 @@ def procedure(
     *,
     restart_after: int | None = None,
     lost_replies: bool = False,
+    silent_watches: bool = False,
     within: int | None = None,
     **arguments: SearchStrategy[Any],
 ) -> Any:
@@ -68,7 +70,10 @@ def procedure(
       after this many seconds. Attributes of ``self`` survive the kill, and local variables do not.
     - ``lost_replies``: one call may also return a timeout, with or without having taken effect.
       That takes time, and a write of ``kubectl``, ``api_client`` or ``etcd_client`` may take effect
-      up to 30 seconds later. Or a watch with ``resume=False`` may break.
+      up to 30 seconds later. Or a watch with ``resume=False`` may break. A library's request may
+      also get 429 or 500 from Kubernetes, or ``Unavailable`` from etcd.
+    - ``silent_watches``: a library's watch may also fall silent, as behind a NAT. Only a read
+      timeout or a keep-alive notices that. A run has one such failure, or one of ``lost_replies``.
     - ``within``: it fails if it takes more simulated seconds, including the time between calls.
       With None, it fails if it only repeats its calls: one of them over 1,000 times, or over 50
       times for more than an hour.
@@ -76,7 +81,7 @@ def procedure(
     """
     if method is not None and not isfunction(method):
         raise InvalidDefinition(f"@procedure({method!r:.40}): name the option: {_OPTION_NAMES}")
-    options = procedure_options("@procedure", restart_after, lost_replies, within)
+    options = procedure_options("@procedure", restart_after, lost_replies, silent_watches, within)
     for name, value in arguments.items():
         if not isinstance(value, SearchStrategy):
             raise InvalidDefinition(
@@ -88,7 +93,11 @@ def procedure(
 
 
 def procedure_options(
-    decorator: str, restart_after: Any = None, lost_replies: Any = False, within: Any = None
+    decorator: str,
+    restart_after: Any = None,
+    lost_replies: Any = False,
+    silent_watches: Any = False,
+    within: Any = None,
 ) -> RuleOptions:
     """Return the options that a decorator has got. Raises ``InvalidDefinition``."""
     for option, seconds in (("restart_after", restart_after), ("within", within)):
@@ -96,10 +105,15 @@ def procedure_options(
             raise InvalidDefinition(
                 f"{decorator}({option}={seconds!r:.40}): expected whole seconds, as in {option}=15"
             )
-    if type(lost_replies) is not bool:
-        raise InvalidDefinition(f"{decorator}(lost_replies={lost_replies!r:.40}): expected a bool")
+    for option, is_on in (("lost_replies", lost_replies), ("silent_watches", silent_watches)):
+        if type(is_on) is not bool:
+            raise InvalidDefinition(f"{decorator}({option}={is_on!r:.40}): expected a bool")
     return RuleOptions(
-        is_procedure=True, restart_after=restart_after, lost_replies=lost_replies, within=within
+        is_procedure=True,
+        restart_after=restart_after,
+        lost_replies=lost_replies,
+        silent_watches=silent_watches,
+        within=within,
     )
 
 

@@ -5,6 +5,8 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from collections.abc import Callable
 
+from wavetank.core.interception.keep_alive import KeepAlive
+
 
 class BufferedConnection(ABC):
     """A connection to the simulated server at ``address``. A subclass decides how bytes travel.
@@ -12,6 +14,7 @@ class BufferedConnection(ABC):
     ``received`` holds unread bytes, and ``on_change`` is called when it or ``has_ended`` changes.
     Another thread may call it, so it must wake an event loop with ``call_soon_threadsafe``.
     If the connection has broken, a reader gets its ``error`` after those bytes.
+    ``keep_alive`` has the options of its socket.
     """
 
     def __init__(self, address: tuple[str, int]) -> None:
@@ -19,6 +22,7 @@ class BufferedConnection(ABC):
         self.received = bytearray()
         self.has_ended = False
         self.error: OSError | None = None
+        self.keep_alive = KeepAlive()
         self.on_change: Callable[[], object] = lambda: None
 
     @property
@@ -33,6 +37,10 @@ class BufferedConnection(ABC):
     @abstractmethod
     def close(self) -> None:
         """Close the connection."""
+
+    def set_option(self, level: int, option: int, value: object) -> None:
+        """Apply a call of ``setsockopt``."""
+        self.keep_alive = self.keep_alive.with_option(level, option, value)
 
     def deliver(self, data: bytes | None = None) -> None:
         """Take bytes from the server, or None if it has closed the connection."""

@@ -18,6 +18,7 @@ from weakref import WeakKeyDictionary, WeakValueDictionary
 
 from wavetank.core.interception.built_ins import BuiltInFunction, original_function
 from wavetank.core.interception.connections import BufferedConnection
+from wavetank.core.interception.keep_alive import KeepAlive
 from wavetank.core.interception.patches import Patches
 from wavetank.core.interception.simulator import Network, Threads
 
@@ -108,6 +109,7 @@ class Sockets:
         self.network = network
         self._own_ports: set[int] = set()
         self._remote: WeakKeyDictionary[socket.socket, float] = WeakKeyDictionary()
+        self._keep_alives: WeakKeyDictionary[socket.socket, KeepAlive] = WeakKeyDictionary()
 
     def patch(self, patches: Patches) -> None:
         """Patch all sockets, also those that exist already, and the resolver."""
@@ -115,6 +117,7 @@ class Sockets:
             socket.socket,
             connect=self._connect,
             connect_ex=self._connect_ex,
+            setsockopt=self._setsockopt,
             listen=self._listen,
             accept=self._accept,
             getpeername=self._getpeername,
@@ -174,8 +177,19 @@ class Sockets:
         if (connection := self.network.connect(address)) is None:
             self._expect_reply(sock, address)
             return False
+        connection.keep_alive = self._keep_alives.pop(sock, connection.keep_alive)
         attach(sock, connection)
         return True
+
+    def _setsockopt(
+        self, real: Any, sock: socket.socket, level: int, option: int, value: object, *length: int
+    ) -> None:
+        real(sock, level, option, value, *length)
+        if (connection := _connections.get(sock)) is not None:
+            connection.set_option(level, option, value)
+        else:
+            earlier = self._keep_alives.get(sock, KeepAlive())
+            self._keep_alives[sock] = earlier.with_option(level, option, value)
 
     def _expect_reply(self, sock: socket.socket, peer: Any) -> None:
         ports = {each[1] for each in (peer, sock.getsockname()) if isinstance(each, tuple)}

@@ -17,17 +17,17 @@ class _FakeSocket:
 
     family = socket.AF_INET
 
-    def __init__(self, peer: tuple[str, int]) -> None:
-        self._peer = peer
+    def __init__(self, connection: BufferedConnection) -> None:
+        self._connection = connection
 
     def getpeername(self) -> tuple[str, int]:
-        return self._peer
+        return self._connection.address
 
     def getsockname(self) -> tuple[str, int]:
         return HERE
 
-    def setsockopt(self, *_: int) -> None:
-        """Ignore socket options."""
+    def setsockopt(self, level: int, option: int, value: object, _length: int = 0) -> None:
+        self._connection.set_option(level, option, value)
 
     def fileno(self) -> int:
         return -1
@@ -43,7 +43,7 @@ class MemoryTransport(asyncio.Transport):
         connection: BufferedConnection,
     ) -> None:
         peer = connection.address
-        super().__init__({"peername": peer, "sockname": HERE, "socket": _FakeSocket(peer)})
+        super().__init__({"peername": peer, "sockname": HERE, "socket": _FakeSocket(connection)})
         self._loop = loop
         self._protocol = protocol
         self._connection = connection

@@ -55,7 +55,15 @@ class Interruption(Enum):
     LOST_REQUEST = "lost request"
     LATE_WRITE = "late write"
     """A request that was lost arrives, after its call has timed out."""
+    TOO_MANY_REQUESTS = "429 response"
+    """An API server rejects a library's request, which has no effect."""
+    INTERNAL_ERROR = "500 response"
+    """An API server passes on an error of etcd, before or after the effect of a write."""
+    UNAVAILABLE = "status Unavailable"
+    """etcd fails a library's read."""
     BROKEN_WATCH = "broken watch"
+    SILENT_WATCH = "silent watch"
+    """The connection of a library's watch is dropped without a reset, so nothing more arrives."""
     LAG = "lagging follower"
     """The member that serves a read from its own store has yet to apply the last writes."""
     REPAIR = "early repair"
@@ -96,6 +104,20 @@ SCHEDULE_EVENTS = (Interruption.SWITCH, *ABSENCE_EVENTS, Interruption.TURN)
 
 LOSS_EVENTS = (Interruption.LOST_REPLY, Interruption.LOST_REQUEST, Interruption.BROKEN_WATCH)
 
+STATUS_EVENTS = (
+    Interruption.TOO_MANY_REQUESTS,
+    Interruption.INTERNAL_ERROR,
+    Interruption.UNAVAILABLE,
+)
+
+FAILURE_EVENTS = (*LOSS_EVENTS, *STATUS_EVENTS, Interruption.SILENT_WATCH)
+"""The failures of a request or a watch. A run has at most one."""
+
+SILENT_WATCH_REPAIR = (
+    "only the client can notice a silent watch, so timeoutSeconds does not help; set a read "
+    "timeout or TCP keep-alive that ends it in time"
+)
+
 QUICK_FAILURE_SECONDS = 1
 """The time in which a request fails if its connection breaks."""
 
@@ -114,7 +136,11 @@ _SENTENCES = {
     Interruption.LOST_REPLY: "the reply is lost",
     Interruption.LOST_REQUEST: "the request is lost",
     Interruption.LATE_WRITE: "the request that timed out arrives",
+    Interruption.TOO_MANY_REQUESTS: "the API server answers 429",
+    Interruption.INTERNAL_ERROR: "the API server answers 500",
+    Interruption.UNAVAILABLE: "etcd answers Unavailable",
     Interruption.BROKEN_WATCH: "the watch breaks",
+    Interruption.SILENT_WATCH: "the watch falls silent",
     Interruption.LAG: "the follower has yet to apply {writes}",
     Interruption.REPAIR: "the fault ends",
     Interruption.DELAY: "the procedure takes {} s",

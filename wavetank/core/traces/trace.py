@@ -20,6 +20,7 @@ TRACE_VERSION = 17
 """The format of new traces.
 
 Format 16 lacks the traces of test functions, and the kills of single clients.
+It lacks injected error statuses and silent watches.
 Format 15 also stores a renamed invariant under its former name (``former_names``).
 It has the values of a rule's arguments, but not their choices or their origin in a Bundle.
 It does not state the feature gate that a StatefulSet's ``maxUnavailable`` turned on, nor the

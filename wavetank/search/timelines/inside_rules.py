@@ -31,7 +31,11 @@ _PLURALS = {
     Interruption.KILL.value: "kills",
     Interruption.LOST_REQUEST.value: "lost requests",
     Interruption.LOST_REPLY.value: "lost replies",
+    Interruption.TOO_MANY_REQUESTS.value: "429s",
+    Interruption.INTERNAL_ERROR.value: "500s",
+    Interruption.UNAVAILABLE.value: "Unavailable errors",
     Interruption.BROKEN_WATCH.value: "broken watches",
+    Interruption.SILENT_WATCH.value: "silent watches",
     Interruption.LAG.value: "lagging followers",
 }
 

@@ -27,6 +27,7 @@ class CallHistory:
     - ``lists_places``: whether the log of each call lists the places inside it.
     - ``healed_fault``: a fault that a procedure's first call after it repairs, or None.
     - ``watches``: the watches of etcd that the user's code has opened.
+    - ``has_untried_silence``: whether a library has had a watch, without ``silent_watches``.
     """
 
     def __init__(self) -> None:
@@ -38,6 +39,7 @@ class CallHistory:
         self.lists_places = False
         self.healed_fault: Action | None = None
         self.watches: list[EtcdWatch] = []
+        self.has_untried_silence = False
         self._on_last_injection: Callable[[], None] = lambda: None
 
     def note_rule(self, name: str) -> None:
@@ -63,6 +65,10 @@ class CallHistory:
     def note_watch(self, watch: EtcdWatch) -> None:
         """Record that the user's code has opened a watch."""
         self.watches.append(watch)
+
+    def note_untried_silence(self) -> None:
+        """Record that a library has opened a watch which the search may not silence."""
+        self.has_untried_silence = True
 
     def heal_at_once(self, fault: Action) -> None:
         """Let procedures repair this fault as soon as they can."""

@@ -2,7 +2,8 @@
 
 One injection stands for the line. Then each role of a target gets one in the first, the last and
 a middle iteration, and in those that are unlike the others. The rest is sampled evenly, except
-that nodes without pods are hit more seldom.
+that nodes without pods are hit more seldom. An error status needs only the first iteration, since
+the same handler gets it in each.
 
 A helper's line counts once for each line that calls it. In the sample, the lines take turns.
 """
@@ -13,7 +14,7 @@ from collections.abc import Callable, Hashable, Iterator, Sequence
 from itertools import pairwise
 from typing import NamedTuple
 
-from wavetank.core.traces.places import Place, When
+from wavetank.core.traces.places import STATUS_EVENTS, Place, When
 from wavetank.model.grouping import group_by, group_pairs
 from wavetank.search.timelines.inside_rules import Event, InjectionGroup, LineEvent, Tier
 from wavetank.stateful.calls.call_records import CallRecord
@@ -76,6 +77,8 @@ def _reversed_bits(index: int) -> str:
 def _key_iterations(
     places: Sequence[Candidates], calls: Sequence[CallRecord]
 ) -> list[list[Candidates]]:
+    if places[0].events[0] in STATUS_EVENTS:
+        return [list(places)]
     iterations = _iterations(places)
     chosen = dict.fromkeys((0, len(iterations) - 1, len(iterations) // 2))
     alike = group_by(range(len(iterations)), lambda n: _context(calls, iterations[n][0].call))

@@ -7,6 +7,7 @@ whenever time is about to pass.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any
 
 from attrs import evolve
@@ -14,7 +15,7 @@ from attrs import evolve
 from wavetank.core.runs.run import why_not_enabled
 from wavetank.core.traces.places import (
     DELAY_EVENTS,
-    LOSS_EVENTS,
+    FAILURE_EVENTS,
     Injection,
     InjectionRecord,
     Interruption,
@@ -34,6 +35,7 @@ from wavetank.stateful.options.rule_options import RuleOptions
 from wavetank.stateful.user_code.call_sites import describe_injection, site_of
 
 if TYPE_CHECKING:
+    from wavetank.stateful.calls.concurrency.tasks import Task
     from wavetank.stateful.calls.rule_run import PresentCall, RuleRun
     from wavetank.stateful.execution.execution import Execution
 
@@ -60,6 +62,7 @@ class Injector:
         self._pending = list(plan)
         self._seconds_between_calls = 0
         self._repair_steps: Iterator[Action] = iter(())
+        self._spared: set[Task] = set()
         self.place_list: PlaceList | None = None
         self.held_write: HeldWrite | None = None
 
@@ -70,9 +73,21 @@ class Injector:
 
     @property
     def _call(self) -> PresentCall | None:
-        """The present call, unless it is a fixture's."""
+        """The present call, unless it is a fixture's or is spared."""
         call = self._rule_run.call
-        return None if call is None or call.record.is_of_fixture else call
+        if call is None or call.record.is_of_fixture:
+            return None
+        return None if self._spared and self._rule_run.scheduler.present in self._spared else call
+
+    @contextmanager
+    def sparing(self) -> Iterator[None]:
+        """Inject nothing into the calls that the running task makes in the block."""
+        task = self._rule_run.scheduler.present
+        self._spared.add(task)
+        try:
+            yield
+        finally:
+            self._spared.remove(task)
 
     # Faults, delays and kills.
 
@@ -183,9 +198,23 @@ class Injector:
 
     @property
     def may_lose(self) -> bool:
-        """Whether the present call may lose its request, its reply or its watch."""
-        has_lost = any(map(self._has_happened, LOSS_EVENTS))
-        return self._options.lost_replies and self._call is not None and not has_lost
+        """Whether the present call may lose its request, reply or watch, or get an error status."""
+        return self._options.lost_replies and self._may_fail
+
+    @property
+    def may_silence(self) -> bool:
+        """Whether the watch of the present call may fall silent."""
+        return self._options.silent_watches and self._may_fail
+
+    @property
+    def _may_fail(self) -> bool:
+        has_failed = any(each.interruption in FAILURE_EVENTS for each in self._log.injected)
+        return self._call is not None and not has_failed
+
+    def note_watch(self) -> None:
+        """Record that a library has opened a watch."""
+        if not self._options.silent_watches:
+            self._execution.calls.note_untried_silence()
 
     def offer(self, event: Interruption, when: When, second: int = 0, pause: float = 0) -> None:
         """Let the search try an event in the present call. The numbers are those of its place."""

@@ -1,6 +1,8 @@
 """The network between a procedure and its servers. Every client sends its requests through it.
 
-In a procedure with ``lost_replies``, the search loses one request or reply, or breaks one watch.
+In a procedure with ``lost_replies``, the search loses one request or reply, breaks one watch, or
+lets a server answer a library with an error status.
+
 While a client of ``concurrently`` is cut off, its requests and their replies wait for the network
 to return, or time out. A write that has timed out in either way may still arrive
 (``calls/late_writes.py``).
@@ -10,7 +12,7 @@ This module must stay outside ``execution/``, for the reason that ``runtime/rule
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import nullcontext
 from math import inf
 from typing import TYPE_CHECKING, Any
@@ -28,6 +30,7 @@ from wavetank.core.traces.places import (
 
 if TYPE_CHECKING:
     from wavetank.stateful.calls.concurrency.client_log import Absence
+    from wavetank.stateful.calls.injector import Injector
     from wavetank.stateful.execution.execution import Execution
 
 
@@ -36,10 +39,26 @@ SLOW_FAILURE_SECONDS = 34
 ``apiserver/pkg/endpoints/handlers/rest.go``).
 """
 
+ETCD_TIMEOUT_SECONDS = 7
+"""The time after which etcd gives up a request (``ReqTimeout`` in server/config/config.go)."""
+
 CONNECT_SECONDS = 30
 """The time for which a Go client tries to reach a server that does not answer (the ``Timeout`` of
 the dialer in ``client-go/transport/cache.go``).
 """
+
+
+@frozen
+class ErrorStatus[T]:
+    """An error that a server can answer after some ``seconds``, and the caller's ``result``.
+
+    It is injected as ``event``: ``when`` the request has had no effect, or after that effect.
+    """
+
+    event: Interruption
+    when: When
+    seconds: float
+    result: T
 
 
 @frozen
@@ -55,6 +74,7 @@ class Request[T]:
     - ``is_awaited``: the caller waits for the result. Otherwise ``timed_out`` is called at once.
     - ``connect_timeout``: the seconds after which the caller gives up if it is cut off.
     - ``has_given_up``: for a library, which keeps its own timeout, whether it no longer waits.
+    - ``errors``: those that the server can answer instead.
     """
 
     send: Callable[[], T]
@@ -65,6 +85,7 @@ class Request[T]:
     is_awaited: bool = True
     connect_timeout: float = inf
     has_given_up: Callable[[], bool] | None = None
+    errors: Sequence[ErrorStatus[T]] = ()
 
     def exchange(self, execution: Execution[Any]) -> T:
         """Send it with :func:`exchange`, which the packages below ``clients/`` cannot import."""
@@ -88,6 +109,8 @@ def exchange[T](execution: Execution[Any], request: Request[T]) -> T:
     may_lose_request = injector.may_lose and not execution.kubectl.expects_rejection
     if may_lose_request and (lost := injector.inject(Interruption.LOST_REQUEST, When.BEFORE)):
         return _lose_request(execution, request, _planned_seconds(request, lost), lost.second)
+    if may_lose_request and (error := _inject_error(injector, request, When.BEFORE)):
+        return _answer_with_error(execution, request, error, None)
 
     steps = len(execution.run.actions)
     reply = request.send()
@@ -95,6 +118,8 @@ def exchange[T](execution: Execution[Any], request: Request[T]) -> T:
     may_lose_reply = has_acted and injector.may_lose and bool(reply)
     if may_lose_reply and (lost := injector.inject(Interruption.LOST_REPLY, When.AFTER)):
         return time_out(execution, request, _planned_seconds(request, lost), reply)
+    if may_lose_reply and (error := _inject_error(injector, request, When.AFTER)):
+        return _answer_with_error(execution, request, error, reply)
 
     rule_run.pass_reply()
     if present_cut_off(execution) is not None:
@@ -113,7 +138,28 @@ def exchange[T](execution: Execution[Any], request: Request[T]) -> T:
             injector.offer(Interruption.LOST_REPLY, When.AFTER, pause=seconds)
         if may_lose_request:
             injector.offer(Interruption.LOST_REQUEST, When.BEFORE, second=late, pause=seconds)
+    for error in request.errors:
+        if may_lose_reply if error.when is When.AFTER else may_lose_request:
+            injector.offer(error.event, error.when)
     return reply
+
+
+def _inject_error[T](injector: Injector, request: Request[T], when: When) -> ErrorStatus[T] | None:
+    possible = (each for each in request.errors if each.when is when)
+    return next((each for each in possible if injector.inject(each.event, when)), None)
+
+
+def _answer_with_error[T](
+    execution: Execution[Any], request: Request[T], error: ErrorStatus[T], reply: T | None
+) -> T:
+    """Let the present call get an error instead of its ``reply``, unless the caller gives up."""
+    __tracebackhide__ = True
+    assert execution.rule_run is not None
+    result = error.result
+    with nullcontext() if reply is None else execution.checks.as_one_step():
+        if error.seconds and not _wait(execution, request, error.seconds):
+            result = request.timed_out(reply, error.seconds)
+    return execution.rule_run.noted(result)
 
 
 def time_out[T](
@@ -201,6 +247,14 @@ def watch_break(
         injector.offer(Interruption.BROKEN_WATCH, When.BEFORE, second=way.value)
     place = injector.inject(Interruption.BROKEN_WATCH, When.BEFORE)
     return None if place is None else WatchBreak(place.second)
+
+
+def falls_silent(injector: Injector) -> bool:
+    """Return whether the connection of the watch that the present call reads has been dropped."""
+    if not injector.may_silence:
+        return False
+    injector.offer(Interruption.SILENT_WATCH, When.BEFORE)
+    return injector.inject(Interruption.SILENT_WATCH, When.BEFORE) is not None
 
 
 def _planned_seconds(request: Request[Any], place: Place) -> float:

@@ -30,7 +30,7 @@ from wavetank.stateful.user_code.user_source import is_library_class
 
 MARK = "@pytest.mark.tank"
 
-_PROCEDURE_OPTIONS = ("lost_replies", "restart_after", "within")
+_PROCEDURE_OPTIONS = ("lost_replies", "restart_after", "silent_watches", "within")
 
 _DEFAULTS = {"start_converged": True, "faults": {}, "user_operations": (), "check_model": False}
 """Each applies if the class has that option, and the user has not set it."""

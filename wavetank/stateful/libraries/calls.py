@@ -3,23 +3,32 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager, nullcontext
 from math import inf
 from typing import Any, NoReturn
 
 from wavetank.core.traces.places import QUICK_FAILURE_SECONDS
 from wavetank.stateful.calls.call_records import CallRecord
 from wavetank.stateful.calls.concurrency.peers import Peer
-from wavetank.stateful.clients.network import Request, events_get_through, exchange
+from wavetank.stateful.clients.network import (
+    ErrorStatus,
+    Request,
+    events_get_through,
+    exchange,
+    falls_silent,
+)
 from wavetank.stateful.execution.execution import Execution
+from wavetank.stateful.libraries.own_checks import is_own_check
 from wavetank.stateful.pass_warnings import NO_ACCEPTED_REQUEST, Unreached, is_plain_test
 from wavetank.stateful.runtime.callers import NotSimulated
 from wavetank.stateful.user_code.call_sites import CallName
 from wavetank.stateful.user_code.statements import expects_refusal
 
 BROKEN_CONNECTION = "the connection breaks"
+SERVER_DOWN = f"{BROKEN_CONNECTION}: the API server is down"
 GIVEN_UP = "the client gives up"
+SILENCE = "the connection is dropped without a reset, so nothing more arrives"
 
 
 class Outcome[T]:
@@ -48,15 +57,27 @@ class Calls:
         self.execution = execution
         self.peer = peer
         self._rule_run = execution.rule_run
+        self._has_watch = False
 
     @contextmanager
-    def _making(self, name: str, target: str, contents: str) -> Iterator[CallRecord]:
+    def _making(
+        self, name: str, target: str, contents: str, *, is_read: bool
+    ) -> Iterator[CallRecord]:
         __tracebackhide__ = True
         call_name = CallName(f"{name}({target})", (target,))
-        with self._rule_run.making_call(call_name, sys._getframe()) as record:
+        is_spared = is_read and self._is_own_check()
+        with (
+            self._rule_run.injector.sparing() if is_spared else nullcontext(),
+            self._rule_run.making_call(call_name, sys._getframe()) as record,
+        ):
             record.note_arguments([target], {})
             record.note_contents(contents)
             yield record
+
+    def _is_own_check(self) -> bool:
+        assert self._rule_run.runtime is not None
+        origin = self._rule_run.runtime.origin(sys._getframe())
+        return is_own_check(origin, (self._rule_run.file, self._rule_run.log.file))
 
     def request[T](
         self,
@@ -67,12 +88,14 @@ class Calls:
         send: Callable[[], Outcome[T]],
         send_late: Callable[[], object] | None,
         timeout: tuple[float, Outcome[T]],
+        errors: Sequence[ErrorStatus[Outcome[Any]]] = (),
     ) -> Outcome[T]:
         """Make a call such as ``api.get``, about the object or key ``target``.
 
         If its request or reply is lost, the connection breaks, either soon or after the seconds of
         ``timeout``. A write, which has ``send_late``, then gets that outcome from the server
-        instead. The library may give up before then.
+        instead. The library may give up before then. The server may also answer with one of
+        the ``errors``.
         """
         __tracebackhide__ = True
         slow_seconds, slow_outcome = timeout
@@ -91,20 +114,35 @@ class Calls:
             failures=(QUICK_FAILURE_SECONDS, slow_seconds),
             send_late=send_late,
             has_given_up=lambda: self.peer.is_closed,
+            errors=errors,
         )
-        with self._making(name, target, contents):
+        with self._making(name, target, contents, is_read=send_late is None):
             self.execution.time.note_request()
             return exchange(self.execution, request)
 
+    def note_watch(self) -> None:
+        """Record that the connection has a watch, which can fall silent."""
+        self._has_watch = True
+        self._rule_run.injector.note_watch()
+
     def deliver[T](self, name: str, target: str, take: Callable[[], Outcome[T]]) -> Outcome[T]:
-        """Make the call in which a watch gets its news. That waits while its client is cut off."""
+        """Make the call in which a watch gets its news. That waits while its client is cut off.
+
+        If the watch falls silent instead, this returns once its client has noticed that.
+        """
         __tracebackhide__ = True
-        with self._making(name, target, target):
+        with self._making(name, target, target, is_read=True):
             events_get_through(self.execution, inf)
             outcome: Outcome[T] = Outcome(None, GIVEN_UP, is_ok=False)
-            if not self.peer.is_closed:
+            is_watching = self._has_watch and not self.peer.is_closed
+            is_silent = is_watching and falls_silent(self._rule_run.injector)
+            if is_silent:
+                outcome = Outcome(None, SILENCE, is_ok=False)
+            elif not self.peer.is_closed:
                 outcome = take()
             self._rule_run.note_result(outcome)
+        if is_silent:
+            self.peer.fall_silent()
         return outcome
 
     def note_answer(self, request: str, outcome: Outcome[Any]) -> None:

@@ -183,6 +183,6 @@ class _GatewayStream:
         self._write(200, b"")
 
     def _write(self, code: int, content: bytes) -> None:
-        head = b"" if self._has_begun else encode_stream_head(code=code)
+        head = b"" if self._has_begun else encode_stream_head(code=code, keeps=True)
         self._has_begun = True
         self._peer.send(head + encode_chunk(content))

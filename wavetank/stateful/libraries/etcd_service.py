@@ -3,17 +3,24 @@
 from __future__ import annotations
 
 from base64 import b64encode
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import Any, NamedTuple, NoReturn
 
 from attrs import astuple, evolve
 
 from wavetank.core.traces.etcd_passwords import register_request
+from wavetank.core.traces.places import QUICK_FAILURE_SECONDS, Interruption, When
 from wavetank.model.etcd.byte_strings import bytes_in, bytes_of
 from wavetank.model.etcd.cluster import EtcdState
 from wavetank.model.etcd.config import MAX_REQUEST_BYTES
-from wavetank.model.etcd.errors import AUTH_NOT_ENABLED, GRPC_CODES, NO_LEADER
+from wavetank.model.etcd.errors import (
+    AUTH_NOT_ENABLED,
+    GRPC_CODES,
+    LEADER_CHANGED,
+    NO_LEADER,
+    REQUEST_TIMED_OUT,
+)
 from wavetank.model.etcd.lease_requests import (
     LeaseGrant,
     LeaseKeepAlive,
@@ -23,10 +30,19 @@ from wavetank.model.etcd.lease_requests import (
 )
 from wavetank.model.etcd.own_clients import OwnRequest
 from wavetank.model.etcd.records import encode_protobuf
-from wavetank.model.etcd.requests import Compact, DeleteRange, Put, Range, Txn, is_read_only
+from wavetank.model.etcd.requests import (
+    Compact,
+    DeleteRange,
+    Put,
+    Range,
+    Txn,
+    is_read_only,
+    is_serializable,
+)
 from wavetank.model.semantic_types import MemberId
 from wavetank.stateful.calls.concurrency.call_texts import describe_response
 from wavetank.stateful.clients.etcd_client import EtcdClient, EtcdError
+from wavetank.stateful.clients.network import ETCD_TIMEOUT_SECONDS, ErrorStatus
 from wavetank.stateful.guard.simulated_address import server_url
 from wavetank.stateful.libraries.calls import Calls, Outcome
 from wavetank.stateful.libraries.etcd_json import (
@@ -41,9 +57,6 @@ VERSION = "3.5.1"
 """The version of the etcd with which the tests compare these answers."""
 
 CLUSTER_ID = 1
-
-REQUEST_TIMEOUT_SECONDS = 7
-"""After this time a member gives up a request (``ReqTimeout`` in server/config/config.go)."""
 
 MAX_MESSAGE_BYTES = MAX_REQUEST_BYTES + 512 * 1024
 """gRPC rejects a larger request before etcd sees it (``grpcOverheadBytes`` in v3rpc/grpc.go)."""
@@ -61,7 +74,7 @@ class Status(NamedTuple):
 
 type Answer = Outcome[Message | Status]
 
-TIMED_OUT = Status("UNAVAILABLE", "etcdserver: request timed out")
+TIMED_OUT = Status("UNAVAILABLE", REQUEST_TIMED_OUT)
 
 _REQUESTS: Mapping[str, tuple[str, type[OwnRequest]]] = {
     "KV/Range": ("get", Range),
@@ -88,6 +101,18 @@ def failure(status: Status) -> Outcome[Any]:
 def status_of(error: EtcdError) -> Status:
     """Return the status with which etcd reports an error."""
     return TIMED_OUT if error.is_unknown else Status(GRPC_CODES[error.error], error.error)
+
+
+def _errors_of(request: OwnRequest) -> Sequence[ErrorStatus[Answer]]:
+    """Return how a read that needs the leader can fail. A write that is lost gets ``TIMED_OUT``.
+
+    See ``requestCurrentIndex`` and ``LeaseRenew`` in server/etcdserver/v3_server.go.
+    """
+    if not is_read_only(request) or is_serializable(request):
+        return ()
+    message = LEADER_CHANGED if isinstance(request, Range | Txn) else NO_LEADER
+    outcome = failure(Status("UNAVAILABLE", message))
+    return (ErrorStatus(Interruption.UNAVAILABLE, When.BEFORE, QUICK_FAILURE_SECONDS, outcome),)
 
 
 class EtcdService:
@@ -120,7 +145,7 @@ class EtcdService:
 
     def client(self) -> EtcdClient:
         """Return the client for a request that is sent now."""
-        timeout = REQUEST_TIMEOUT_SECONDS
+        timeout = ETCD_TIMEOUT_SECONDS
         return EtcdClient(self._execution, 1, endpoint=self._member(), timeout=timeout)
 
     def revision(self) -> int:
@@ -149,6 +174,7 @@ class EtcdService:
         contents: str,
         send: Callable[[], Outcome[Any]],
         send_late: Callable[[], object] | None = None,
+        errors: Sequence[ErrorStatus[Answer]] = (),
     ) -> Outcome[Any]:
         """Make the call with the name of one of ``EtcdClient``'s methods."""
         __tracebackhide__ = True
@@ -158,7 +184,8 @@ class EtcdService:
             contents,
             send=send,
             send_late=send_late,
-            timeout=(REQUEST_TIMEOUT_SECONDS, failure(TIMED_OUT)),
+            timeout=(ETCD_TIMEOUT_SECONDS, failure(TIMED_OUT)),
+            errors=errors,
         )
 
     def reject(self, method: str, contents: str, outcome: Outcome[Any]) -> Outcome[Any]:
@@ -185,7 +212,8 @@ class EtcdService:
             return self.reject(method, contents, too_large).response
         send = partial(self._send, method, request, contents)
         send_late = None if is_read_only(request) else partial(send, is_late=True)
-        return self.call(method, getattr(request, "key", ""), contents, send, send_late).response
+        key = getattr(request, "key", "")
+        return self.call(method, key, contents, send, send_late, _errors_of(request)).response
 
     def _reject_malformed(self, method: str, error: MalformedMessage) -> Status | None:
         __tracebackhide__ = True

@@ -209,6 +209,7 @@ class _Watches:
             is_empty = watch.error == EMPTY_WATCH_RANGE
             return self._rejected(watch.error) if is_empty else failure(status_of(watch))
         watch._name = f"{self._calls.users_line()}the watch"
+        self._calls.note_watch()
         watch_id = request.watch_id or self._unused_id()
         created = WatchResponse(watch_id, created=True, revision=self._service.revision())
         self._open[watch_id] = _OpenWatch(watch, request, created.revision)

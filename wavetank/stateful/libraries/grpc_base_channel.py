@@ -11,12 +11,16 @@ from typing import Any
 
 import grpc
 
+from wavetank.core.interception.keep_alive import KeepAlive
 from wavetank.stateful.libraries.grpc_calls import ClientEnd, Limits, Method
 
 type Options = Iterable[tuple[str | bytes, object]]
 
 DEFAULT_MAX_RECEIVE_BYTES = 4 * 1024 * 1024
 """``GRPC_DEFAULT_MAX_RECV_MESSAGE_LENGTH``. By default, a channel sends messages of any size."""
+
+DEFAULT_PING_TIMEOUT_MS = 20_000
+"""That of ``grpc.keepalive_timeout_ms``. By default, a channel sends no pings."""
 
 
 def _limit(options: Options, name: str, default: float) -> float:
@@ -27,6 +31,16 @@ def _limit(options: Options, name: str, default: float) -> float:
     return inf if value < 0 else value
 
 
+def _keep_alive(options: Options) -> KeepAlive:
+    """gRPC closes a connection after one ping without an answer."""
+    return KeepAlive(
+        is_on=True,
+        idle=_limit(options, "grpc.keepalive_time_ms", inf) / 1000,
+        interval=_limit(options, "grpc.keepalive_timeout_ms", DEFAULT_PING_TIMEOUT_MS) / 1000,
+        probes=1,
+    )
+
+
 class BaseChannel(ABC):
     """A channel to the simulated etcd. It is idle until its first use, and then ready at once."""
 
@@ -35,6 +49,7 @@ class BaseChannel(ABC):
         self._limits = Limits(
             send=_limit(options, "grpc.max_send_message_length", inf),
             receive=_limit(options, "grpc.max_receive_message_length", DEFAULT_MAX_RECEIVE_BYTES),
+            keep_alive=_keep_alive(options),
         )
         self._state = grpc.ChannelConnectivity.IDLE
 

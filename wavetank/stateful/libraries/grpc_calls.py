@@ -14,6 +14,7 @@ from functools import partial
 from math import inf
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from wavetank.core.interception.keep_alive import KeepAlive
 from wavetank.stateful.calls.concurrency.peers import Peer
 from wavetank.stateful.calls.failure_kinds import is_test_failure
 from wavetank.stateful.calls.user_clock import present_execution
@@ -42,10 +43,11 @@ _REQUIRES_LEADER = ("hasleader", "true")
 
 
 class Limits(NamedTuple):
-    """The most bytes in a message that a channel sends or receives."""
+    """The most bytes in a message that a channel sends or receives, and the times of its pings."""
 
     send: float
     receive: float
+    keep_alive: KeepAlive
 
 
 class Method(NamedTuple):
@@ -106,6 +108,7 @@ class ClientEnd:
         requires_leader = _REQUIRES_LEADER in map(tuple, metadata or ())
         rpc = method.path.removeprefix("/").removeprefix("etcdserverpb.")
         self._connection = runtime.open(partial(_serve, execution, rpc, requires_leader))
+        self._connection.keep_alive = limits.keep_alive
         self._connection.on_change = self._note_arrival
 
     def _protobuf_class(self, message: object) -> type[Any]:

@@ -10,7 +10,7 @@ from wavetank.model.cluster.cluster import CLIENTS_PROCESS
 from wavetank.model.cluster.pod_logs import has_log_changed, read_log, seconds_until_log_changes
 from wavetank.model.evolve import evolve
 from wavetank.stateful.clients.network import watch_break
-from wavetank.stateful.libraries.calls import BROKEN_CONNECTION, Calls, Outcome
+from wavetank.stateful.libraries.calls import BROKEN_CONNECTION, SERVER_DOWN, Calls, Outcome
 
 
 class ServedLog:
@@ -27,7 +27,7 @@ class ServedLog:
         __tracebackhide__ = True
         peer = self._calls.peer
         headers = (("Content-Type", self._content_type), ("Transfer-Encoding", "chunked"))
-        peer.send(encode_head(200, headers, keeps=False))
+        peer.send(encode_head(200, headers, keeps=True))
         while not peer.is_closed:
             lines = self._calls.deliver("api.log_lines", target, self._take).response
             if lines is None:
@@ -52,7 +52,7 @@ class ServedLog:
     def _take(self) -> Outcome[list[bytes]]:
         __tracebackhide__ = True
         if self._is_server_down():
-            return Outcome(None, f"{BROKEN_CONNECTION}: the API server is down", is_ok=False)
+            return Outcome(None, SERVER_DOWN, is_ok=False)
         new, self._stream = read_log(self._calls.execution.plane, self._stream)
         lines = [*self._unsent, *new]
         self._unsent = []

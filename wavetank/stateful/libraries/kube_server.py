@@ -21,16 +21,19 @@ from wavetank.http_api.wire import encode_response
 from wavetank.model.api.json_text import parse_json_object
 from wavetank.model.api.kind_table import KINDS
 from wavetank.model.apiserver.rbac import AccessAttributes
+from wavetank.model.cluster.cluster import CLIENTS_PROCESS
 from wavetank.stateful.calls.concurrency.peers import Peer
 from wavetank.stateful.calls.concurrency.runtime import Runtime
 from wavetank.stateful.clients.kubectl.requests import inform_admission
 from wavetank.stateful.clients.network import SLOW_FAILURE_SECONDS, events_get_through
 from wavetank.stateful.execution.execution import Execution
-from wavetank.stateful.libraries.calls import Calls, Outcome
+from wavetank.stateful.libraries.calls import SERVER_DOWN, Calls, Outcome
 from wavetank.stateful.libraries.http_requests import read_request
 from wavetank.stateful.libraries.kube_backend import TIMED_OUT, RunBackend
 from wavetank.stateful.libraries.kube_decoding import RepeatedResponses
+from wavetank.stateful.libraries.kube_errors import READ_ERRORS, SERVER_GONE, WRITE_ERRORS
 from wavetank.stateful.libraries.kube_logs import ServedLog
+from wavetank.stateful.libraries.kube_pages import ContinueTokens
 from wavetank.stateful.libraries.kube_texts import (
     attributes_of,
     describe_request,
@@ -38,7 +41,7 @@ from wavetank.stateful.libraries.kube_texts import (
     describe_target,
 )
 from wavetank.stateful.libraries.kube_uses import use_of
-from wavetank.stateful.libraries.kube_watches import DroppedEvents, ServedWatch
+from wavetank.stateful.libraries.kube_watches import ServedWatch, WatchHistory
 from wavetank.stateful.pass_warnings import note_gap
 from wavetank.stateful.uses import Use
 
@@ -69,7 +72,8 @@ class KubeServer:
     def __init__(self, execution: Execution[Any], runtime: Runtime) -> None:
         self._execution = execution
         self._responses = RepeatedResponses(runtime)
-        self._dropped = DroppedEvents()
+        self._watches = WatchHistory()
+        self._tokens = ContinueTokens()
         self._document_reads: Counter[str] = Counter()
 
     def serve(self, peer: Peer) -> None:
@@ -92,10 +96,11 @@ class KubeServer:
             self._document_reads.clear()
         if is_document and self._document_reads[access.path] <= MAX_DOCUMENT_READS:
             events_get_through(self._execution, inf)
-            document = handle_request(backend, request)
-            assert isinstance(document, ServerResponse)
-            peer.send(encode_response(document, keeps=False, is_head=request.method == "HEAD"))
-            return
+            if not self._is_down:  # else a report must show the call that fails
+                document = handle_request(backend, request)
+                assert isinstance(document, ServerResponse)
+                peer.send(encode_response(document, keeps=False, is_head=request.method == "HEAD"))
+                return
         send = partial(self._answer, calls, access, request)
         send_late = partial(send, RunBackend(self._execution, timeout=0))
         timed_out: Answer = Outcome(from_model_response(TIMED_OUT), "504 Timeout", is_ok=False)
@@ -106,10 +111,11 @@ class KubeServer:
             send=partial(send, backend),
             send_late=send_late if _is_write(request) else None,
             timeout=(SLOW_FAILURE_SECONDS, timed_out),
+            errors=WRITE_ERRORS if _is_write(request) else READ_ERRORS,
         )
         match outcome.response:
             case WatchStream() as stream:
-                ServedWatch(calls, backend, stream, self._dropped).serve(describe_target(access))
+                ServedWatch(calls, backend, stream, self._watches).serve(describe_target(access))
             case FollowedLog() as log:
                 ServedLog(calls, log).serve(describe_target(access))
             case ServerResponse() as response:
@@ -117,11 +123,19 @@ class KubeServer:
             case None:
                 peer.reset()
 
+    @property
+    def _is_down(self) -> bool:
+        return self._execution.plane.cache_for(CLIENTS_PROCESS) is None
+
     def _answer(
         self, calls: Calls, access: AccessAttributes, request: IncomingRequest, backend: RunBackend
     ) -> Answer:
         __tracebackhide__ = True
-        response = handle_request(backend, request)
+        response = SERVER_GONE if self._is_down else handle_request(backend, request)
+        if response == SERVER_GONE:  # it may also have crashed while it waited for etcd
+            return Outcome(None, SERVER_DOWN, is_ok=False)
+        if access.verb == "list" and isinstance(response, ServerResponse):
+            response = self._tokens.answer(request, response, self._execution.time.now)
         subject = f"{access.verb} {describe_target(access)}"
         outcome: Answer = Outcome(response, "200", is_ok=True)
         if isinstance(response, ServerResponse):

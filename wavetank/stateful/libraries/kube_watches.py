@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Sequence
 from math import inf
 from typing import NamedTuple
@@ -9,7 +10,14 @@ from typing import NamedTuple
 from wavetank.core.traces.places import WatchBreak
 from wavetank.http_api.handler import WatchStream, encode_watch_events
 from wavetank.http_api.wire import encode_chunk, encode_stream_head
-from wavetank.model.apiserver.watching import Watch, WatchEvent, expired_event, next_events
+from wavetank.model.apiserver.watching import (
+    BOOKMARK_SECONDS,
+    MIN_WATCH_SECONDS,
+    Watch,
+    WatchEvent,
+    expired_event,
+    next_events,
+)
 from wavetank.model.cluster.clients import (
     Bookmark,
     Deliver,
@@ -19,24 +27,42 @@ from wavetank.model.cluster.clients import (
     open_client_watches,
 )
 from wavetank.model.cluster.cluster import CLIENTS_PROCESS
-from wavetank.stateful.clients.network import watch_break
-from wavetank.stateful.libraries.calls import BROKEN_CONNECTION, Calls, Outcome
+from wavetank.stateful.clients.network import events_get_through, watch_break
+from wavetank.stateful.libraries.calls import BROKEN_CONNECTION, SERVER_DOWN, Calls, Outcome
 from wavetank.stateful.libraries.kube_backend import RunBackend
 from wavetank.stateful.libraries.kube_texts import describe_events
 
+MAX_AWAITED_TIMEOUTS = 2
+"""A client may be waiting for the server to end its watch, until that has happened this often.
 
-class DroppedEvents:
-    """The events that the API server has dropped because the search has let a watch expire."""
+After that it evidently reopens the watch, so the server's timeout is no reason to go on waiting.
+"""
+
+
+class WatchHistory:
+    """What the earlier watches of a run mean for the later ones.
+
+    The API server has dropped some events if the search has let a watch expire.
+    """
 
     def __init__(self) -> None:
         self._up_to: dict[str, int] = {}
+        self._timeouts: Counter[str] = Counter()
+
+    def note_timeout(self, watch: Watch) -> None:
+        """Record that the server's own timeout has ended a watch."""
+        self._timeouts[watch.route.row.name] += 1
+
+    def is_reopened(self, watch: Watch) -> bool:
+        """Return whether its client only keeps opening such a watch again."""
+        return self._timeouts[watch.route.row.name] >= MAX_AWAITED_TIMEOUTS
 
     def drop(self, watch: Watch, events: Sequence[WatchEvent]) -> None:
         """Drop the events of a watch's kind, up to the last of these."""
         last = events[-1].object["metadata"]["resourceVersion"]
         self._up_to[watch.route.row.name] = int(last)
 
-    def are_needed_by(self, watch: Watch) -> bool:
+    def has_expired(self, watch: Watch) -> bool:
         """Return whether a watch is too old to go on."""
         return not watch.begins and watch.position < self._up_to.get(watch.route.row.name, 0)
 
@@ -52,35 +78,40 @@ class ServedWatch:
     """A watch that the model has opened."""
 
     def __init__(
-        self, calls: Calls, backend: RunBackend, stream: WatchStream, dropped: DroppedEvents
+        self, calls: Calls, backend: RunBackend, stream: WatchStream, history: WatchHistory
     ) -> None:
         self._calls = calls
         self._backend = backend
         self._stream = stream
-        self._dropped = dropped
+        self._history = history
         self._time = calls.execution.time
-        self._deadline = self._time.after(stream.seconds) if stream.seconds else inf
+        self._deadline = self._time.after(stream.seconds or MIN_WATCH_SECONDS)
+        self._next_bookmark = self._time.after(BOOKMARK_SECONDS) if self._watch.bookmarks else inf
+        self._is_first_event = True
 
     def serve(self, target: str) -> None:
         """Send its events, until it ends or the client closes the connection."""
         __tracebackhide__ = True
         peer = self._calls.peer
-        peer.send(encode_stream_head())
-        is_first = True
+        self._calls.note_watch()
+        peer.send(encode_stream_head(keeps=True))
         while self._await_news():
             delivery = self._calls.deliver("api.watch_events", target, self._take).response
             if delivery is None:
                 peer.reset()
                 break
-            for event in delivery.events:  # some clients expect one in each chunk
-                line = encode_watch_events(self._backend, self._stream, [event], is_first)
-                peer.send(encode_chunk(line))
-                is_first = False
+            self._send(delivery.events)
             if delivery.is_last:
                 peer.send(encode_chunk(b""))
                 break
         with self._calls.execution.as_one_step():
             self._calls.execution.advance(HangUp(self._stream.watch), as_is=True)
+
+    def _send(self, events: Sequence[WatchEvent]) -> None:
+        for event in events:  # some clients expect one in each chunk
+            line = encode_watch_events(self._backend, self._stream, [event], self._is_first_event)
+            self._calls.peer.send(encode_chunk(line))
+            self._is_first_event = False
 
     @property
     def _watch(self) -> Watch:
@@ -93,15 +124,33 @@ class ServedWatch:
         """Wait for something to deliver. Return False if the client closes the connection."""
         __tracebackhide__ = True
         peer = self._calls.peer
-
-        def has_news() -> bool:
-            is_down = self._backend.plane.cache_for(CLIENTS_PROCESS) is None
-            return peer.is_closed or is_down or self._has_events()
-
-        if not self._dropped.are_needed_by(self._watch):
-            seconds = max(self._deadline - self._time.now, 0)
-            peer.wait(has_news, None if seconds == inf else seconds)
+        if not self._history.has_expired(self._watch):
+            while not peer.wait(self._has_news, self._seconds_to_next_timer()):
+                self._send_bookmark()
         return not peer.is_closed
+
+    def _has_news(self) -> bool:
+        if self._calls.peer.is_closed or self._time.now >= self._deadline:
+            return True
+        return self._backend.plane.cache_for(CLIENTS_PROCESS) is None or self._has_events()
+
+    def _seconds_to_next_timer(self) -> float | None:
+        """Without a timer, the scheduler can conclude that the client blocks forever."""
+        is_awaited = self._stream.seconds or not self._history.is_reopened(self._watch)
+        moment = min(self._next_bookmark, self._deadline if is_awaited else inf)
+        return None if moment == inf else max(moment - self._time.now, 0)
+
+    def _send_bookmark(self) -> None:
+        """Send the periodic bookmark if it is due. It changes nothing, and so is no call."""
+        __tracebackhide__ = True
+        if self._time.now < self._next_bookmark:
+            return
+        execution = self._calls.execution
+        events_get_through(execution, inf)
+        self._next_bookmark = self._time.after(BOOKMARK_SECONDS)
+        if not self._has_news():
+            with execution.as_one_step():
+                self._send(self._events_of(Bookmark(self._stream.watch)))
 
     def _take(self) -> Outcome[_Delivery]:
         __tracebackhide__ = True
@@ -113,7 +162,7 @@ class ServedWatch:
         watch = self._watch
         cache = self._backend.plane.cache_for(CLIENTS_PROCESS)
         if cache is None:
-            return Outcome(None, f"{BROKEN_CONNECTION}: the API server is down", is_ok=False)
+            return Outcome(None, SERVER_DOWN, is_ok=False)
         pending = next_events(watch, cache)[1]
         ways = [WatchBreak.RESET, WatchBreak.CLOSED]
         may_expire = bool(pending) and not watch.begins and pending[-1].type != "ERROR"
@@ -125,19 +174,29 @@ class ServedWatch:
         if way is WatchBreak.CLOSED:
             return Outcome(_Delivery((), is_last=True), "the server ends the watch", is_ok=True)
         if way is WatchBreak.EXPIRED and may_expire:
-            self._dropped.drop(watch, pending)
-        if self._dropped.are_needed_by(watch):
+            self._history.drop(watch, pending)
+        if self._history.has_expired(watch):
             expired = _Delivery([expired_event(watch, cache)], is_last=True)
             return Outcome(expired, describe_events(expired.events), is_ok=False)
         if self._has_events():
             events = self._events_of(Deliver(self._stream.watch))
             delivery = _Delivery(events, is_last=self._watch.is_over)
-            return Outcome(delivery, describe_events(events), is_ok=not delivery.is_last)
-        has_timed_out = self._time.now >= self._deadline
-        has_bookmark = has_timed_out and watch.bookmarks
-        events = self._events_of(Bookmark(self._stream.watch)) if has_bookmark else ()
-        text = "its timeoutSeconds are over" if has_timed_out else describe_events(())
-        return Outcome(_Delivery(events, has_timed_out), text, is_ok=True)
+            text = describe_events(events)
+            if delivery.is_last and not any(each.type == "ERROR" for each in events):
+                text += ", and the server ends the watch"
+            return Outcome(delivery, text, is_ok=not delivery.is_last)
+        if self._time.now < self._deadline:
+            return Outcome(_Delivery((), is_last=False), describe_events(()), is_ok=True)
+        return self._time_out(watch)
+
+    def _time_out(self, watch: Watch) -> Outcome[_Delivery]:
+        __tracebackhide__ = True
+        events = self._events_of(Bookmark(self._stream.watch)) if watch.bookmarks else ()
+        text = "its timeoutSeconds are over"
+        if not self._stream.seconds:
+            self._history.note_timeout(watch)
+            text = "the server ends the watch after its own timeout"
+        return Outcome(_Delivery(events, is_last=True), text, is_ok=True)
 
     def _events_of(self, action: Deliver | Bookmark) -> Sequence[WatchEvent]:
         delivered = self._backend.act(action, WatchEventsDelivered)

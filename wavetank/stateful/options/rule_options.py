@@ -16,7 +16,7 @@ ATOMIC_ATTRIBUTE = "wavetank_atomic"
 
 @frozen
 class RuleOptions:
-    """The options of one rule. The last three are the arguments of ``@procedure``.
+    """The options of one rule. The last four are the arguments of ``@procedure``.
 
     One that ``has_fixtures`` stands for a test function, and goes through each ``Stage``.
     """
@@ -26,6 +26,7 @@ class RuleOptions:
     has_fixtures: bool = False
     restart_after: int | None = None
     lost_replies: bool = False
+    silent_watches: bool = False
     within: int | None = None
 
 

@@ -14,6 +14,7 @@ class Simplification(Enum):
     """A difference from real processes that can hide a failure. Its value is its line."""
 
     PLAIN_VARIABLES = "not tried: races between threads on plain variables"
+    SILENT_WATCHES = "not tried: silent watches"
     QUIET_THREADS = "assumed: after the function, threads stay idle once the cluster is quiet"
     ONE_CLOCK = "assumed: all clients have the same date and monotonic clock"
     INSTANT_CALLS = "assumed: a call takes no time unless it waits"
@@ -27,6 +28,8 @@ def simplifications_in(execution: Execution[Any]) -> Iterator[Simplification]:
         yield Simplification.PLAIN_VARIABLES
     if any(each.has_threads and each.state_after_function is not None for each in logs):
         yield Simplification.QUIET_THREADS
+    if execution.calls.has_untried_silence:
+        yield Simplification.SILENT_WATCHES
     if has_clients:
         yield Simplification.ONE_CLOCK
     if has_clients or execution.time.requests:

@@ -54,6 +54,21 @@ def drops_result(code: CodeType, offset: int) -> bool:
     return False
 
 
+def is_in_assertion(file: str, line: int) -> bool:
+    """Return whether a line is part of an ``assert``, or of a call such as ``assertEqual``."""
+    return _is_in_assertion(parse_file(file), line)
+
+
+@lru_cache(maxsize=256)
+def _is_in_assertion(tree: ast.Module, line: int) -> bool:
+    match list(_around(tree, line)):
+        case [*_, ast.Assert()]:
+            return True
+        case [*_, ast.Expr(ast.Call(ast.Attribute(ast.Name("self"), method)))]:
+            return method.startswith("assert")
+    return False
+
+
 def expects_refusal(file: str, line: int) -> bool:
     """Return whether a line is under ``pytest.raises``, or its function asserts a 4xx status."""
     return _expects_refusal(parse_file(file), line)

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from errno import ECONNRESET
+from errno import ECONNRESET, ETIMEDOUT
 from functools import partial
+from math import inf
 from os import strerror
 from typing import TYPE_CHECKING
 
@@ -113,8 +114,22 @@ class Peer:
 
     def reset(self) -> None:
         """Break the connection."""
-        self._client.error = ConnectionResetError(ECONNRESET, strerror(ECONNRESET))
-        self._client.deliver(None)
+        self._break(ECONNRESET)
+
+    def fall_silent(self) -> None:
+        """Drop the connection as a NAT does, and wait until the client has noticed that.
+
+        It closes the connection, or its keep-alive fails, or it sends bytes and gets a reset.
+        """
+        __tracebackhide__ = True
+        seconds = self._client.keep_alive.seconds_to_notice
+        has_acted = self.wait(lambda: self.has_input, None if seconds == inf else seconds)
+        self._break(ECONNRESET if has_acted else ETIMEDOUT)
+
+    def _break(self, code: int) -> None:
+        if self._client.error is None:
+            self._client.error = OSError(code, strerror(code))
+            self._client.deliver(None)
 
     def wait(self, is_ready: Callable[[], object], timeout: float | None = None) -> bool:
         """Wait for a condition that a step of the model can make true. Return whether it is."""
