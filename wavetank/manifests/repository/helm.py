@@ -26,6 +26,7 @@ from wavetank.manifests.repository.capabilities import (
 )
 from wavetank.manifests.repository.chart_versions import satisfies
 from wavetank.manifests.repository.contents import VALUES_FIX_HINT
+from wavetank.manifests.repository.helm_ignore import HelmIgnore
 from wavetank.manifests.repository.input_texts import MAX_SUBCHART_DEPTH, unpacked_files
 from wavetank.manifests.repository.needed_cluster import find_needed_cluster
 from wavetank.manifests.repository.plain_files import parse_text
@@ -83,13 +84,17 @@ def _chart_yaml_paths(workspace: Workspace, folder: str) -> Iterator[str]:
 
 
 def local_dependencies(space: Workspace, folder: str) -> dict[str, str]:
-    """Return the directories of a chart's ``file://`` dependencies, by name and by alias."""
+    """Return the directories of a chart's ``file://`` dependencies, by their subcharts' names."""
     return {
-        name: space.within(folder, each.get("repository").removeprefix("file://"))
+        _subchart_name(each): space.within(folder, each.get("repository").removeprefix("file://"))
         for each in space.settings(_dependency_file(space, folder)).each("dependencies")
         if each.get("repository").startswith("file://")
-        for name in filter(None, (each.get("name"), each.get("alias")))
     }
+
+
+def _subchart_name(dependency: Document) -> str:
+    """Return the alias, or else the name. Only this is unique among a chart's dependencies."""
+    return str(dependency.get("alias") or dependency.get("name"))
 
 
 def _dependency_file(workspace: Workspace, folder: str) -> str:
@@ -137,11 +142,7 @@ def chart_files(
     draft.inputs += [
         content for name, content in files.items() if not name.endswith((".md", ".md.gotmpl"))
     ]
-    vendored = {
-        workspace.settings(f"{folder}/{name}").get("name"): os.path.dirname(name)
-        for name in files
-        if re.fullmatch(r"charts/[^/]+/Chart\.yaml", name)
-    }
+    vendored = _vendored_charts(workspace, folder)
     subcharts = {target: f"{folder}/{target}" for target in vendored.values()}
     dependency_file = _dependency_file(workspace, folder)
     local = local_dependencies(workspace, folder)
@@ -150,15 +151,16 @@ def chart_files(
     for each in settings.each("dependencies"):
         name = each.get("name")
         entries.append(each.item.plain())
+        source = local.get(_subchart_name(each))
         packed = [n for n in files if re.fullmatch(rf"charts/{re.escape(name)}(-v?\d.*)?\.tgz", n)]
-        if name in vendored or (
-            packed and not workspace.tree.is_dir(local.get(name, dependency_file))
-        ):
+        if name in vendored or (packed and not (source and workspace.tree.is_dir(source))):
             continue
         for stale in packed:
             del files[stale]
-        if name in local:
-            subcharts[f"charts/{name}"] = local[name]
+        if source:
+            # Two dependencies may be different versions of one chart.
+            is_taken = subcharts.get(f"charts/{name}", source) != source
+            subcharts[f"charts/{name}.{len(entries)}" if is_taken else f"charts/{name}"] = source
         elif not each.get("repository"):
             raise NotRendered(f"its dependency {name} is not in {workspace.shown(folder)}/charts")
         elif published := find_published_chart(workspace, folder, each):
@@ -180,8 +182,21 @@ def chart_files(
         )
     for target, source in subcharts.items():
         found = chart_files(draft, source, stubs, depth + 1)
+        if target not in vendored.values():  # `helm dependency build` would package it
+            ignore = HelmIgnore.of_chart(workspace.tree, source)
+            found = {name: found[name] for name in found if not ignore.ignored_part(name)}
         files |= {f"{target}/{name}": content for name, content in found.items()}
     return files
+
+
+def _vendored_charts(workspace: Workspace, folder: str) -> dict[str, str]:
+    """Return the unpacked charts in ``charts/`` by name, as paths relative to ``folder``."""
+    names = (path[len(folder) + 1 :] for path in workspace.files_below(folder))
+    return {
+        workspace.settings(f"{folder}/{name}").get("name"): os.path.dirname(name)
+        for name in names
+        if re.fullmatch(r"charts/[^/]+/Chart\.yaml", name)
+    }
 
 
 def _report_assumed_dependency(
@@ -396,11 +411,10 @@ def with_complete_image_refs(draft: ReleaseDraft, document: Document) -> Documen
 def _with_template_location(workspace: Workspace, folder: str, document: Document) -> Document:
     """Move an object to its template, or to Chart.yaml if the template is in an archive."""
     relative = document.place.template.partition("/")[2]
-    if found := re.fullmatch(r"charts/([^/]+)/(.*)", relative):
-        local = local_dependencies(workspace, folder).get(found[1])
-        if not local and not workspace.tree.is_dir(f"{folder}/charts/{found[1]}"):
-            local = _published_source(workspace, folder, found[1])
-        folder, relative = (local, found[2]) if local else (folder, relative)
+    found = re.fullmatch(r"charts/([^/]+)/(.*)", relative)
+    if found and (source := _subchart_source(workspace, folder, found[1])):
+        folder = source
+        relative = found[2]
     path = os.path.join(folder, relative)
     if not workspace.tree.is_file(path):
         chart = workspace.shown(f"{folder}/Chart.yaml")
@@ -413,12 +427,18 @@ def _with_template_location(workspace: Workspace, folder: str, document: Documen
     return document.moved_to(place, outline)
 
 
-def _published_source(workspace: Workspace, folder: str, name: str) -> str:
-    """Return the directory that stands in for the dependency with this name or alias, or ""."""
+def _subchart_source(workspace: Workspace, folder: str, name: str) -> str:
+    """Return the directory that has the source of the subchart with this name, or ""."""
+    if local := local_dependencies(workspace, folder).get(name):
+        return local
+    vendored = _vendored_charts(workspace, folder)
     packages = " ".join(e for e in workspace.files_below(folder) if e.endswith(".tgz"))
     for each in workspace.settings(_dependency_file(workspace, folder)).each("dependencies"):
-        is_packaged = f"/charts/{each.get('name')}" in packages
-        if name in (each.get("name"), each.get("alias")) and not is_packaged:
+        if _subchart_name(each) != name:
+            continue
+        if each.get("name") in vendored:
+            return f"{folder}/{vendored[each.get('name')]}"
+        if f"/charts/{each.get('name')}" not in packages:
             return find_published_chart(workspace, folder, each)
     return ""
 

@@ -5,8 +5,11 @@ from __future__ import annotations
 import os
 import re
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
+from itertools import accumulate
+from pathlib import PurePath
+from typing import NamedTuple
 
 from attrs import evolve
 
@@ -33,6 +36,7 @@ from wavetank.manifests.repository.helm import (
     DOCUMENTATION_TEMPLATE,
     is_part_of_chart,
 )
+from wavetank.manifests.repository.helm_ignore import IGNORE_FILE_NAME, HelmIgnore
 from wavetank.manifests.repository.plain_files import UNRENDERED_TEMPLATE, unrendered_file_release
 from wavetank.manifests.repository.setup_steps import (
     DOCUMENTATION_FILE,
@@ -60,6 +64,12 @@ _TEST_DATA_PATH = re.compile(
 _ENVIRONMENT_PATH = re.compile(rf"(^|/){ENVIRONMENTS_FOLDER.pattern}/(e2e|tests)(?=/|$)")
 """An environment in which tests run, which is no test data."""
 
+_CHART_TEST_DATA_PATH = re.compile(
+    rf"{_TEST_DATA_PATH.pattern}|^(test|testing|unit-?tests?)(/|$)"
+    r"|(^|/)__snapshots?__(/|$)|\.golden\.\w+$"
+)
+"""Matches a path from a chart's directory."""
+
 _RESERVED_FOR_TESTS_PATH = re.compile(r"(^|/)(testdata|src/test)(/|$)")
 """Go and Maven reserve these names, so they mean test data outside a Git repository too."""
 
@@ -71,6 +81,16 @@ _SETTINGS_FILE_PATH = re.compile(r"values|\benv(ironment)?s?\b|\.gotmpl$")
 _TEMPLATE_FILE = re.compile(
     r"\.(j2|jinja2?|(tf)?tpl|(go|c)?tmpl|template|erb|envsubst|mustache|hbs|ejs)$|\.ya?ml\.(in|sed)$"
 )
+
+
+_IS_TEST_DATA = "it is test data"
+
+
+class _LeftOut(NamedTuple):
+    """The ``path`` of a file or of a directory above it, and the ``reason`` to leave that out."""
+
+    path: str
+    reason: str
 
 
 class InputFiles:
@@ -93,6 +113,7 @@ class InputFiles:
         self.manifests: list[str] = []
         self.test_data: list[str] = []
         self.excluded_charts: list[str] = []
+        self._left_out_of_charts: dict[str, _LeftOut] = {}
 
     def add_marker(self, path: str) -> bool:
         """Add a file if it marks a chart or a kustomization, and return whether it does."""
@@ -158,13 +179,20 @@ class InputFiles:
     def set_aside_test_data(self) -> None:
         """Move the files that only tests use to ``test_data``, once all the input is added.
 
-        A release can still deploy them.
+        So are the files that a chart's ``.helmignore`` lists. A release can still deploy them.
         """
         with_values = [self.real(chart) for chart, _ in self.space.renderer.options.values if chart]
+        folders = [str(PurePath(each).parent) for each in self.charts]
+        ignores = {each: HelmIgnore.of_chart(self.space.tree, each) for each in folders}
 
         def keep(path: str) -> bool:
-            if self.real(os.path.dirname(path)) in with_values or not self.is_test_data(path):
+            if self.real(os.path.dirname(path)) in with_values:
                 return True
+            if not self.is_test_data(path):
+                left_out = self._left_out_of_chart(path, ignores)
+                if left_out is None:
+                    return True
+                self._left_out_of_charts[path] = left_out
             self.test_data.append(path)
             return False
 
@@ -178,6 +206,34 @@ class InputFiles:
             if each.obstacle is UnreadReason.EXCLUDED or keep(each.place.file)
         ]
 
+    def _left_out_of_chart(self, path: str, ignores: Mapping[str, HelmIgnore]) -> _LeftOut | None:
+        """Return why a file in a chart's directory is no manifest. ``ignores`` is by directory.
+
+        A chart or a kustomization is often ignored because it is deployed on its own.
+        """
+        above = {
+            folder: relative_path(path, folder)
+            for folder in map(str, reversed(PurePath(path).parents))
+            if folder in ignores and not self._is_named_below(folder, path)
+        }
+        for folder, relative in above.items():
+            for part in accumulate(relative.split("/"), "{}/{}".format):
+                if _CHART_TEST_DATA_PATH.search(_ENVIRONMENT_PATH.sub("", part)):
+                    return _LeftOut(os.path.normpath(f"{folder}/{part}"), _IS_TEST_DATA)
+        if not above or os.path.basename(path) in ("Chart.yaml", *KUSTOMIZATION_FILE_NAMES):
+            return None
+        nearest = min(above, key=lambda folder: len(above[folder]))
+        if part := ignores[nearest].ignored_part(above[nearest]):
+            return _LeftOut(os.path.normpath(f"{nearest}/{part}"), f"{IGNORE_FILE_NAME} lists it")
+        return None
+
+    def _is_named_below(self, chart: str, path: str) -> bool:
+        """Return whether the user gave a directory inside a chart that holds this file."""
+        return any(
+            _is_below(relative_path(top, chart)) and _is_below(relative_path(path, top))
+            for top in self.input_dirs
+        )
+
     def leave_out_test_data(self, used: set[str]) -> None:
         """List each directory of test data, with the number of manifests that nothing deploys."""
         plain = set(self.space.files)
@@ -187,9 +243,14 @@ class InputFiles:
             if self.real(each) not in used
             if each not in plain or b"apiVersion" in self.content(each)
         ]
-        for top, count in Counter(map(self._top_of_test_data, self.test_data)).items():
-            reason = f"it is test data ({format_count(count, 'file')}); name it to have it checked"
-            self.leave_out(top, reason, "path")
+        counts = Counter(
+            self._left_out_of_charts.get(each)
+            or _LeftOut(self._top_of_test_data(each), _IS_TEST_DATA)
+            for each in self.test_data
+        )
+        for (top, reason), count in counts.items():
+            files = format_count(count, "file")
+            self.leave_out(top, f"{reason} ({files}); name it to have it checked", "path")
 
     def _top_of_test_data(self, path: str) -> str:
         parent = os.path.dirname(path)
@@ -326,6 +387,10 @@ class InputFiles:
         return max(
             (each for each in above if not self.is_input_dir(each or ".")), key=len, default=""
         )
+
+
+def _is_below(relative: str) -> bool:
+    return relative.partition("/")[0] not in (".", "..")
 
 
 def is_below_marker_dir(folder: str, markers: Sequence[str]) -> bool:
