@@ -38,6 +38,13 @@ def reader(meta=None, image="web:1", **data):
     return [workload(pods=template(env=env, image=image), meta=meta), secret]
 
 
+def sized(limit=None, request=None, **container):
+    amounts = {"limits": limit, "requests": request}
+    resources = {key: {"memory": amount} for key, amount in amounts.items() if amount}
+    return [workload(pods=template(resources=resources, **container))]
+
+
+LOWERED = "upgrade-lowers-memory-limit"
 STALE = "upgrade-keeps-old-env"
 RELOADED = {"annotations": {"reloader.stakater.com/auto": "true"}}
 DUMPED = reader(meta={"uid": "0a1b", "resourceVersion": "7"})
@@ -57,6 +64,18 @@ UPGRADES = {
     "other key rotated": (reader(), reader(b="2"), None),
     "secret rotated with a rollout": (reader(), reader(a="2", image="web:2"), None),
     "secret rotated with Reloader": (reader(), reader(a="2", meta=RELOADED), None),
+    "limit below the old request": (sized("4Gi", "1Gi"), sized("512Mi"), LOWERED),
+    "limit below the old limit, which was the request": (sized("4Gi"), sized("1Gi"), LOWERED),
+    "first limit below the old request": (sized(request="1Gi"), sized("512Mi"), LOWERED),
+    "limit of the pod below the old request": (
+        sized("1Gi"),
+        sized(pod={"resources": {"limits": {"memory": "512Mi"}}}),
+        LOWERED,
+    ),
+    "limit at the old request": (sized("4Gi", "1Gi"), sized("1024Mi"), None),
+    "only the request lowered": (sized("4Gi", "1Gi"), sized("4Gi", "1Mi"), None),
+    "first limit without an old request": (sized(), sized("1Mi"), None),
+    "limit removed": (sized("1Gi"), sized(), None),
     "role deleted": (BOUND, [controller()], LOST),
     "account renamed": (BOUND, [controller("other"), *role_and_binding()], LOST),
     "one of two roles deleted": ([*BOUND, *role_and_binding("b", resource="pods")], BOUND, LOST),

@@ -30,7 +30,7 @@ from tests.checks.zone_inputs import (
 )
 from wavetank import checks
 from wavetank.checks.entry_point import check
-from wavetank.checks.finding_causes import _MAPPINGS
+from wavetank.checks.finding_causes import _MAPPINGS, fixes_for
 from wavetank.checks.findings import Severity
 from wavetank.checks.patch import TrialBudget
 from wavetank.checks.patch_gate import PatchGate
@@ -39,6 +39,7 @@ from wavetank.engine.fixes import remedies
 from wavetank.engine.fixes.candidates import suggested_remedies
 from wavetank.manifests.fixes.edits import apply_edits
 from wavetank.manifests.fixes.patches import build_patch
+from wavetank.manifests.inventory.workloads import all_pod_sources
 from wavetank.manifests.repository import Renderer
 from wavetank.report.explanation.causes import Cause
 
@@ -111,7 +112,7 @@ OF_OTHER_PODS = SPREAD | {"topologyKey": HOST, "labelSelector": {"matchLabels": 
 
 CASES = {
     "volume": (with_claim(), "rollout-blocked-by-volume", "NO_SURGE"),
-    "quota": (application(quota(1)), "rollout-stuck", "NO_SURGE"),
+    "quota": (application(quota(2), replicas=2), "rollout-stuck", "NO_SURGE"),
     "budget": (
         application(small.budget(maxUnavailable=0), kind="StatefulSet"),
         "pdb-blocks-drain",
@@ -284,6 +285,25 @@ def test_a_verified_fix_passes_the_gate(name, try_only):
     assert finding.verified, finding.suggestion
     assert harm_of(checked, finding, finding.verified, questions) == ""
     assert names_of([each.remedy for each in finding.planned.candidate]) == set(expected.split())
+
+
+def test_a_fix_that_stops_the_only_pod_is_suggested_but_not_verified(try_only):
+    try_only("rollout-stuck")
+    finding = finding_of(check_objects(application(quota(1)), questions=False), "rollout-stuck")
+    assert "maxUnavailable: 1" in finding.suggestion
+    assert not finding.verified
+
+
+def test_a_budget_that_blocks_the_drain_of_the_only_node_is_no_fix():
+    checked = check_objects(application(small.node("only"), replicas=2), questions=False)
+    finding = finding_of(checked, "drain-outage")
+    assert "add a second node" in finding.suggestion
+    assert not finding.verified
+    (workload,) = all_pod_sources(checked.manifests)
+    budget = next(fixes_for(finding, workload, finding.planned.targets))
+    trial = try_fix(finding, budget.edits, checked.manifests, checked.config)
+    assert "PodDisruptionBudget" in budget.text
+    assert (trial.effect, trial.caused.type.id) == (FixEffect.HARMS, "drain-stuck")
 
 
 def with_edits(objects, edits):

@@ -49,6 +49,7 @@ POD_BLOCKING_FINDING_IDS = MISSING_POD_CAUSE_IDS | {
 """As errors, these leave a workload without its pods, so routine findings about it do not apply."""
 
 ACCEPT_OUTAGE, MAKE_ROOM = "accept the short outage", "first make room for a second pod"
+ADD_SECOND_NODE = "add a second node; no change of the manifests helps on one node"
 
 MAX_TRIALS, MAX_SIMULATED = 20, 3
 """For each type and severity of finding, the most fixes that are tried, and that are simulated."""
@@ -176,6 +177,8 @@ class _FixChooser:
             return finding
         if obstacle and not (fixes and finding.type.id == "rollout-outage"):
             fixes = (Fix(f"accept the outage, or {obstacle.advice}"),)
+        elif len(self.manifests.of_kind("Node")) == 1 and finding.type.id != "rollout-outage":
+            fixes = (Fix(f"accept the outage, or {ADD_SECOND_NODE}"),)
         elif is_single and fixes:
             fixes += (Fix(f"{ACCEPT_OUTAGE}, or {MAKE_ROOM}", remedies=(Remedy.MAKE_ROOM,)),)
         elif not fixes and finding.type.id != "rollout-outage" and workload.kind != "DaemonSet":
@@ -203,7 +206,12 @@ class _FixChooser:
                 key = finding.evidence, finding.story, finding.weight, repr(fix.edits), simulate
                 if key not in self.trials:
                     self.trials[key] = try_fix(
-                        finding, fix.edits, manifests, self.config, simulate=simulate
+                        finding,
+                        fix.edits,
+                        manifests,
+                        self.config,
+                        simulate=simulate,
+                        has_price=fix.gate_may_warn,
                     )
                 return self.trials[key]
             return FixTrial(FixEffect.UNKNOWN)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from enum import Enum, auto
 from typing import NamedTuple
 
@@ -15,8 +15,8 @@ from wavetank.checks.operation_findings import merge_findings
 from wavetank.checks.reproduction import run_experiment
 from wavetank.checks.routine_operations import simulate_operations
 from wavetank.checks.rules import collect_rule_declarations
-from wavetank.checks.rules.operations import DRAIN_OUTAGE, NODE_OUTAGE, ROLLOUT_STUCK, ZONE_OUTAGE
-from wavetank.checks.severities import downgrade_if_routine
+from wavetank.checks.rules.operations import DRAIN_OUTAGE, NODE_OUTAGE, ROLLOUT_OUTAGE, ZONE_OUTAGE
+from wavetank.checks.severities import downgrade_if_routine, service_has_one_pod
 from wavetank.core.errors import BadInput
 from wavetank.engine.operations.plans import OperationKind
 from wavetank.engine.questions import answer_questions
@@ -54,7 +54,10 @@ class FixEffect(Enum):
 
 
 class FixTrial(NamedTuple):
-    """The ``effect`` of a fix, and the finding that it causes if it harms."""
+    """The ``effect`` of a fix, and a warning or an error that it has ``caused``.
+
+    A fix that works at the price of a milder finding is suggested, but is not called verified.
+    """
 
     effect: FixEffect
     caused: ManifestFinding | None = None
@@ -70,15 +73,14 @@ def with_best_fix(
         if trial.effect is FixEffect.UNKNOWN and fix.edits and fix.cause:
             return finding  # only a trial shows which of several causes applies
         if trial.effect in (FixEffect.WORKS, FixEffect.UNKNOWN):
+            is_verified = trial == FixTrial(FixEffect.WORKS) and not fix.gate_may_warn
             return evolve(
                 finding,
                 story=(*finding.story, *filter(None, [fix.cause])),
                 suggestion=fix.text,
                 remedies=fix.remedies,
                 planned=finding.planned and finding.planned._replace(candidate=fix.candidate),
-                verified=fix.edits
-                if trial.effect is FixEffect.WORKS and not fix.gate_may_warn
-                else (),
+                verified=fix.edits if is_verified else (),
             )
         refuted.append((fix, trial.caused))
     if not refuted:
@@ -99,8 +101,12 @@ def try_fix(
     config: KubeConfig,
     *,
     simulate: bool = True,
+    has_price: bool = False,
 ) -> FixTrial:
-    """Return the effect of the edits. Without ``simulate``, only the static checks can object."""
+    """Return the effect of the edits. Without ``simulate``, only the static checks can object.
+
+    If the fix ``has_price``, which its advice states, a simulation rejects it only for an error.
+    """
     before = _related_objects(manifests, edits, finding.about, *finding.mentions)
     if before is None:
         return FixTrial(FixEffect.UNKNOWN)
@@ -112,30 +118,50 @@ def try_fix(
     findings_after = list(_check_statically(after, config))
     if any(each.identity == finding.identity for each in findings_after):
         return FixTrial(FixEffect.NONE)
-    for each in _added_findings(findings_before, findings_after, after):
+    caused = list(_added_findings(findings_before, findings_after, after))
+    for each in caused:
         if _is_harmful_side_effect(each, finding):
             return FixTrial(FixEffect.HARMS, each)
     if not simulate:
         return FixTrial(FixEffect.UNKNOWN)
-    # Only a simulation shows that a quota rejects the surge pod.
-    if before.of_kind("ResourceQuota") and not finding.is_a(ROLLOUT_STUCK):
-        for each in _simulate(OperationKind.ROLLOUT, after, config):
-            if each.is_a(ROLLOUT_STUCK) and not _finding_recurs(each, before, config):
-                return FixTrial(FixEffect.HARMS, each)
+    for each in _added_by_operations(before, after, config):
+        is_price = has_price and each.weight is Severity.WARNING and not each.type.is_blocking
+        if _is_harmful_side_effect(each, finding) and not is_price:
+            return FixTrial(FixEffect.HARMS, each)
+        caused.append(each)
+    is_static = any(each.identity == finding.identity for each in findings_before)
+    trial = _Trial(finding, edits, manifests, before, after, config)
+    warnings = (each for each in caused if each.weight.reaches(Severity.WARNING))
+    return FixTrial(_effect_on_finding(trial, is_static), next(warnings, None))
+
+
+class _Trial(NamedTuple):
+    """The ``edits`` for a ``finding``, with the related part of ``manifests`` before and after."""
+
+    finding: ManifestFinding
+    edits: Sequence[Edit]
+    manifests: Manifests
+    before: Manifests
+    after: Manifests
+    config: KubeConfig
+
+
+def _effect_on_finding(trial: _Trial, is_static: bool) -> FixEffect:
+    """Repeat what showed the finding. If a rule did (``is_static``), it has passed already."""
+    finding, edits, manifests, before, after, config = trial
     if finding.operation in _QUESTIONS and finding.is_a(DRAIN_OUTAGE, NODE_OUTAGE, ZONE_OUTAGE):
         asked = [_QUESTIONS[finding.operation]]
         answers = list(answer_questions(after, services=[finding.about], questions=asked))
         if any(each.undecided for each in answers) or not answers:
-            return FixTrial(FixEffect.UNKNOWN)
+            return FixEffect.UNKNOWN
         outages = [found for each in answers if (found := each.counterexample) and found.is_total]
         is_down = any(finding.needs_scale_down or not each.is_at_minimum for each in outages)
-        return FixTrial(FixEffect.NONE if is_down else FixEffect.WORKS)
+        return FixEffect.NONE if is_down else FixEffect.WORKS
     if finding.experiment is not None:
-        return FixTrial(
-            _repeat_experiment(finding, (*edits, *_autoscaler_replica_edits(before, after)), config)
-        )
-    if any(each.identity == finding.identity for each in findings_before):
-        return FixTrial(FixEffect.WORKS)
+        all_edits = (*edits, *_autoscaler_replica_edits(before, after))
+        return _repeat_experiment(finding, all_edits, config)
+    if is_static:
+        return FixEffect.WORKS
     # A failure that needs the other workloads must be repeated among them.
     if not _finding_recurs(finding, before, config):
         if (
@@ -143,9 +169,40 @@ def try_fix(
             or is_large_cluster(config)
             or before.objects == manifests.objects
         ):
-            return FixTrial(FixEffect.UNKNOWN)
+            return FixEffect.UNKNOWN
         after = edit_manifests(manifests, edits)
-    return FixTrial(FixEffect.NONE if _finding_recurs(finding, after, config) else FixEffect.WORKS)
+    return FixEffect.NONE if _finding_recurs(finding, after, config) else FixEffect.WORKS
+
+
+def _added_by_operations(
+    before: Manifests, after: Manifests, config: KubeConfig
+) -> Iterator[ManifestFinding]:
+    """Yield the warnings and errors of routine operations that only the edited manifests have.
+
+    For example, only a simulation shows that a budget blocks the drain of the only node.
+    """
+    simulated = _simulate_operations(tuple(OperationKind), after, config)
+    reported = (_as_reported(each, after) for each in simulated)
+    found = [
+        each
+        for each in reported
+        if after.of_kind("Node") or not each.about_nodes
+        if each.weight.reaches(Severity.WARNING)
+    ]
+    if not found:
+        return
+    kinds = {OperationKind.REST, *(each.operation for each in found if each.operation)}
+    known = _simulate_operations(kinds, before, config)
+    # If the pods did not start before, no operation was tried, so its failure is not new.
+    if not any(each.operation is OperationKind.REST for each in known):
+        yield from _added_findings(known, found, after)
+
+
+def _as_reported(finding: ManifestFinding, manifests: Manifests) -> ManifestFinding:
+    """Return it with the severity that a report gives it. The outage of one pod is no error."""
+    if finding.is_a(ROLLOUT_OUTAGE) and service_has_one_pod(finding, manifests):
+        finding = evolve(finding, weight=Severity.WARNING)
+    return downgrade_if_routine(finding, manifests)
 
 
 def adds_static_finding(manifests: Manifests, edits: Sequence[Edit]) -> bool:
@@ -219,37 +276,46 @@ def _finding_recurs(
     finding: ManifestFinding, manifests: Manifests, full_config: KubeConfig
 ) -> bool:
     """Return whether the finding's type of operation fails for its object, on the same nodes."""
-    found = _simulate(finding.operation, manifests, full_config)
+    if finding.operation is None:
+        found = _check_traffic(manifests, full_config)
+    else:
+        found = _simulate_operations([finding.operation], manifests, full_config)
     return any(each.identity == finding.identity for each in found)
 
 
-def _simulate(
-    operation: OperationKind | None, manifests: Manifests, full_config: KubeConfig
-) -> Iterable[ManifestFinding]:
-    """Return the findings of one type of operation, or with None those of the traffic checks."""
+def _check_traffic(manifests: Manifests, full_config: KubeConfig) -> list[ManifestFinding]:
+    config = _trial_config(manifests, full_config)
+    if is_large_cluster(config):
+        return []
+    return [
+        each
+        for check in collect_rule_declarations("TRAFFIC_CHECKS")
+        for each in check(manifests, config, needs_trace=lambda finding: False)
+    ]
+
+
+def _simulate_operations(
+    kinds: Collection[OperationKind], manifests: Manifests, full_config: KubeConfig
+) -> list[ManifestFinding]:
+    config = _trial_config(manifests, full_config)
+    if is_large_cluster(config):
+        return []
+    result = simulate_operations(
+        config,
+        None,
+        lambda progress: None,
+        plan_trials(manifests, config),
+        builtin_only=True,
+        all_traces=False,
+        kinds=kinds,
+    )
+    return list(merge_findings((), result.outcomes))
+
+
+def _trial_config(manifests: Manifests, full_config: KubeConfig) -> KubeConfig:
+    """Return a cluster of these manifests, with the nodes and schedulers of the whole input."""
     config = evolve(
         with_capped_job_completions(build_kube_config(manifests)[0]), nodes=full_config.nodes
     )
     config = as_default_cluster(evolve(config, schedulers=full_config.schedulers))
-    config = without_assumed_attachment(config)
-    if is_large_cluster(config):
-        return ()
-    found: Iterator[ManifestFinding]
-    if operation is None:
-        found = (
-            each
-            for check in collect_rule_declarations("TRAFFIC_CHECKS")
-            for each in check(manifests, config, needs_trace=lambda finding: False)
-        )
-    else:
-        result = simulate_operations(
-            config,
-            None,
-            lambda progress: None,
-            plan_trials(manifests, config),
-            builtin_only=True,
-            all_traces=False,
-            kinds=(operation,),
-        )
-        found = merge_findings((), result.outcomes)
-    return found
+    return without_assumed_attachment(config)

@@ -29,6 +29,9 @@ UPGRADE_REMOVES_USED_OBJECT = FindingType(
 DATA_LOST = FindingType("upgrade-loses-data", "Upgrade leaves stored data behind")
 PERMISSIONS_LOST = FindingType("upgrade-removes-permissions", "Upgrade removes a role in use")
 STALE_ENVIRONMENT = FindingType("upgrade-keeps-old-env", "Pods keep their old environment")
+MEMORY_LIMIT_LOWERED = FindingType(
+    "upgrade-lowers-memory-limit", "Memory limit falls below the old request"
+)
 REPLICAS_RESET = FindingType("upgrade-resets-replicas", "Upgrade scales a workload to one pod")
 UPGRADE_CAPACITY_UNCHECKED = FindingType(
     "upgrade-capacity-unchecked", "Capacity for the upgrade is not checked"
@@ -52,6 +55,7 @@ FINDING_TYPES = (
     ),
     *(
         DATA_LOST,
+        MEMORY_LIMIT_LOWERED,
         PERMISSIONS_LOST,
         REPLICAS_RESET,
         STALE_ENVIRONMENT,

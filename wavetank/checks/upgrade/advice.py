@@ -18,6 +18,7 @@ from wavetank.checks.rules import upgrades as types
 from wavetank.checks.upgrade.cluster import WEBHOOK_KINDS
 from wavetank.checks.upgrade.list_keys import check_duplicate_list_keys
 from wavetank.checks.upgrade.lost_permissions import check_lost_permissions
+from wavetank.checks.upgrade.memory_limits import check_memory_limits
 from wavetank.checks.upgrade.patches import last_applied_manifest, patchable_manifest_of
 from wavetank.checks.upgrade.plan import (
     HELM_RESOURCE_POLICY,
@@ -249,6 +250,7 @@ def check_upgrade_statically(upgrade: Upgrade) -> Iterator[ManifestFinding]:
         if change.old is not None and change.new is not None:
             yield from _check_removed_fields(upgrade, change.old, change.new)
             yield from _check_claim_expansion(upgrade, change.old, change.new)
+            yield from check_memory_limits(change.old, change.new)
 
 
 def _check_claim_expansion(

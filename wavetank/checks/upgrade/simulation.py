@@ -83,7 +83,7 @@ def check_upgrade(
         is_simulated = any(finding.about == each.entry.name for each in simulated.changes)
         if not is_simulated or next(trials_left, None) is None:
             return FixTrial(FixEffect.UNKNOWN)
-        trial = _try_fix(simulated, finding, fix)
+        trial = _try_fix(simulated, finding, fix, found)
         edits = [each for each in fix.edits if not each.is_live]
         if trial.effect is FixEffect.WORKS and adds_static_finding(upgrade.new, edits):
             return FixTrial(FixEffect.UNKNOWN)  # such as a Service that must follow its pods
@@ -96,8 +96,13 @@ def check_upgrade(
         yield evolve(with_best_fix(each, each.fixes, partial(attempt, each)), fixes=())
 
 
-def _try_fix(upgrade: Upgrade, finding: ManifestFinding, fix: Fix) -> FixTrial:
-    """Repeat the upgrade with the fix. It works if the object has no such finding any more."""
+def _try_fix(
+    upgrade: Upgrade, finding: ManifestFinding, fix: Fix, known: Sequence[ManifestFinding]
+) -> FixTrial:
+    """Repeat the upgrade with the fix. It works if the object has no such finding any more.
+
+    ``known`` are the findings of the upgrade without the fix.
+    """
     try:
         old = edit_manifests(upgrade.old, [each for each in fix.edits if each.is_live])
         new = edit_manifests(upgrade.new, [each for each in fix.edits if not each.is_live])
@@ -110,7 +115,13 @@ def _try_fix(upgrade: Upgrade, finding: ManifestFinding, fix: Fix) -> FixTrial:
     if any(each.identity == finding.identity for each in found):
         return FixTrial(FixEffect.NONE)
     is_undecided = any(e.undecided or e.identity[:2] == finding.identity[:2] for e in found)
-    return FixTrial(FixEffect.UNKNOWN if is_undecided else FixEffect.WORKS)
+    identities = {each.identity for each in known}
+    caused = (
+        each
+        for each in found
+        if each.identity not in identities and each.weight.reaches(Severity.WARNING)
+    )
+    return FixTrial(FixEffect.UNKNOWN if is_undecided else FixEffect.WORKS, next(caused, None))
 
 
 def _simulate_upgrade(
