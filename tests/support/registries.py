@@ -17,6 +17,8 @@ REGISTRIES = {
         "HIDDEN_IN_MESSAGES",
         "LITERAL_PASSWORDS",
         "PASSWORDS_AFTER_WORDS",
+        "WHOLE_VALUES",
+        "QUOTED_VALUES",
     ),
     "wavetank.manifests.secret_values": ("SECRET_VARIABLES",),
     "wavetank.core.extensions": ("_loaded", "_module_names"),

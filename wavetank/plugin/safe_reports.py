@@ -17,6 +17,7 @@ import pytest
 
 from wavetank.core.output.log_commands import escape_inline_log_commands
 from wavetank.core.output.safe_text import escape_output
+from wavetank.plugin.safe_comparisons import explain_without_values
 from wavetank.plugin.summary import BRIEF_ATTRIBUTE
 
 _COLOUR = re.compile(r"\x1b\[[0-9;]*m")
@@ -44,6 +45,15 @@ class SafeReports:
     def pytest_make_collect_report(self) -> Generator[None, Any, Any]:
         """Escape the error of a module that reads manifests when it is imported."""
         return self._escape_report((yield))
+
+    @pytest.hookimpl(wrapper=True, tryfirst=True)
+    def pytest_assertrepr_compare(
+        self, config: pytest.Config, op: str, left: object, right: object
+    ) -> Generator[None, Any, Any]:
+        """Keep the pieces of passwords and of Secrets' values out of the diff of an assertion."""
+        explanations = yield
+        masked = explain_without_values(config, op, left, right)
+        return explanations if masked is None else masked
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_warning_recorded(self, warning_message: WarningMessage) -> None:

@@ -1,7 +1,7 @@
 """A password that a test sends to etcd is in no output and no saved file."""
 
 import re
-from base64 import b64decode
+from base64 import b64decode, b64encode
 from traceback import format_exception
 
 import pytest
@@ -18,6 +18,7 @@ from wavetank.core.traces.secret_copies import (
     without_secret_copies,
 )
 from wavetank.core.traces.trace_file import dump_trace, load_trace
+from wavetank.model.etcd.byte_strings import text_of
 from wavetank.model.etcd.requests import Compare, Put, Range, Txn
 from wavetank.stateful import EtcdMachine
 
@@ -277,6 +278,14 @@ PASSWORDS = [f"{letter}Made\\xdcp13x7Qa41Zk9" for letter in "ABCDEFG"] + ["HMade
 BINARY = b"\\xff\\x01Binary13x7Qa41Zk9"
 LONG = "shop" * 100
 """
+
+
+@pytest.mark.parametrize("start", [b"\xff", b"\xff\x01", b"\x00\xfe\x80"])
+def test_the_base64_of_a_binary_value_with_a_password_is_hidden(start):
+    data = start + b" postgres://app:Binary13x7Qa41Zk9@db"
+    register_request(Put("/raw", text_of(data)))
+    encoded = b64encode(data).decode()
+    assert hide_in_message(f'{{"value":"{encoded}"}}').rstrip('="}') == '{"value":"redacted'
 
 
 def assert_has_no_password(text):

@@ -108,7 +108,7 @@ def manifests(kind="Deployment", password="MARKER-1", setting="unused"):
 
 
 def trace_of(cluster):
-    assert cluster.state.objects("Service")
+    assert cluster.state.objects("Node")
     run = cluster._wavetank.run
     digests = state_digests(run.model, run.config, run.actions)
     invariant = "kubelet_writes_status_only_of_its_own_pods"

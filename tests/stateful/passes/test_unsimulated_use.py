@@ -69,11 +69,12 @@ def test_expanding_a_claim(factory, tmp_path):
     assert_warns(factory, "spec.resources of a PersistentVolumeClaim is not simulated")
 
 
-def test_a_failure_says_that_a_secret_has_placeholders(factory, tmp_path):
-    cluster = factory(write(tmp_path, SERVICE, manifest("Secret", data={"key": "Zmlyc3Q="})))
+def test_a_failure_says_that_an_encrypted_value_is_unknown(factory, tmp_path):
+    secret = manifest("Secret", data={"key": "ENC[AES256_GCM,data:YQ==]"}, sops={"version": "3"})
+    cluster = factory(write(tmp_path, SERVICE, secret))
     with pytest.raises(AssertionError) as raised:
         assert cluster.state.get("Secret", "web").data["key"] == "Zmlyc3Q="
-    assert "read as placeholders" in factory.traces_of(raised.value)[0].evidence[-1]
+    assert "is encrypted, or is set at run time" in factory.traces_of(raised.value)[0].evidence[-1]
 
 
 @pytest.mark.parametrize("subresources", [{}, {"status": {}}])

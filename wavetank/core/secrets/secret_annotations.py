@@ -26,6 +26,9 @@ LABEL_FIELDS = frozenset(
 MIN_SEARCHED_LENGTH = 6
 """Length below which a value is not searched for in free text, where it would match by chance."""
 
+MIN_WORD_LENGTH = 3
+"""Length below which a value is not recognized even as a whole word."""
+
 _PUBLIC_ANNOTATION = re.compile(
     r"kubernetes\.io/service-account\.(name|uid)$|(meta\.)?helm\.sh/|wavetank\b"
     r"|argocd\.argoproj\.io/(hook|sync-)"

@@ -20,12 +20,18 @@ from wavetank.core.secrets.passwords import (
     passwords_in,
     replace_passwords,
 )
-from wavetank.core.secrets.secret_annotations import LABEL_FIELDS, MIN_SEARCHED_LENGTH, REDACTED
+from wavetank.core.secrets.secret_annotations import (
+    LABEL_FIELDS,
+    MIN_SEARCHED_LENGTH,
+    MIN_WORD_LENGTH,
+    REDACTED,
+)
 
 BASE64 = re.compile(r"[A-Za-z0-9+/]{8,}={0,2}")
 ORDINARY_WORD = re.compile(r"[A-Za-z][a-z]{,11}")
 _NAME_FIELD = re.compile(r"(?i)(?:name|namespace|image|secret|ref)$|^key$")
 _LINE_START = re.compile(r"\n\s+")
+_LITERAL_BREAK = re.compile(r"""['"]\n[^'"\w\n]+b?['"]""")
 _ELLIPSIS = re.compile(r"( ?\.\.\.|…)")
 _PLACEHOLDER = re.compile(rf"{REDACTED}(?:_\d+)?")
 _AFTER_FIELD_PATH = re.compile(rf"(?i)(?:]\.value|\.(?:args|command)\[\d+]|\.{CREDENTIAL_KEY}) .*")
@@ -35,6 +41,9 @@ _QUOTED_VALUE = re.compile(r"""(?<= ['"])[^'"]+(?=['"])""")
 _WORD_BEFORE = re.compile(r"([\w./-]{1,200})\W{0,12}\Z")
 _GAP_BEFORE_VALUE = r"""(?:\\x0a|\\n|[^\w\n]|value|b(?=['"])){1,12}?"""
 """Matches what is between the two in ``a=x``, ``put('a', b'x')`` and ``key='a', value='x'``."""
+
+_IN_QUOTES = r"""(?<=['"])(?:{})(?=(?:\\n)?\\*['"])"""
+_AS_WORD = r"(?:(?<![A-Za-z\d])|(?<=\\n))(?:{})(?![A-Za-z\d])"
 
 _IDENTIFYING_KEYS = ("stable_id", "trigger")
 """Their values must match an acceptance. They name a port, a field or a host, and no credential."""
@@ -50,6 +59,18 @@ LITERAL_PASSWORDS: set[str] = set()
 
 PASSWORDS_AFTER_WORDS: set[tuple[str, str]] = set()
 """The key or word before a password in etcd that is not searched for, and that password."""
+
+WHOLE_VALUES: set[str] = set()
+"""The base64 of each value in a test's Secrets, and the long lines of those values.
+
+Messages lose them wherever no letter or digit is next to them.
+"""
+
+QUOTED_VALUES: set[str] = set()
+"""The values in a test's Secrets that are too short or too ordinary to be searched for.
+
+Messages lose them where they are all that a pair of quotes has, as in ``b'4711'``.
+"""
 
 PUBLIC_TERMS = {
     *("violated", "undecided", "survives", "outage", "rollout"),
@@ -70,18 +91,22 @@ def register_passwords(data: Any) -> None:
 
 
 def register_stored_password(
-    password: str, key: str, value: str, other_spellings: Callable[[str], Iterable[str]]
+    password: str,
+    key: str,
+    value: str,
+    data: bytes,
+    other_spellings: Callable[[str], Iterable[str]],
 ) -> None:
     """Like :func:`register_passwords`, for a password in the value of one of etcd's keys.
 
-    Reports show such a value in many forms, and libraries send it in base64.
+    Reports show such a value in many forms, and libraries send its ``data`` in base64.
     """
     spellings = {*spellings_of(password), *other_spellings(password)}
     if not _register(password, spellings):
         found = _WORD_BEFORE.search(value.rpartition(password)[0][-300:])
         before = key if found is None else found[1]
         PASSWORDS_AFTER_WORDS.update((before, each) for each in spellings)
-    encoded = b64encode(value.encode(errors="replace")).decode().rstrip("=")
+    encoded = b64encode(data).decode().rstrip("=")
     if BASE64.fullmatch(encoded):  # an assertion may quote only its start or its end
         HIDDEN_IN_MESSAGES[encoded] = password
 
@@ -150,13 +175,44 @@ def replace_values(
     return replace_plain(BASE64.sub(replace_encoded, text))
 
 
+def has_hidden_values() -> bool:
+    """Return whether this process knows any value that a message must not have."""
+    return bool(HIDDEN_IN_MESSAGES or LITERAL_PASSWORDS or WHOLE_VALUES or QUOTED_VALUES)
+
+
+def may_have_value(text: str) -> bool:
+    """Return whether a text has a known value in any place, even one that is short or a word."""
+    known = (*HIDDEN_IN_TRACES, *HIDDEN_IN_MESSAGES, *LITERAL_PASSWORDS, *WHOLE_VALUES)
+    words = (each for each in (*known, *QUOTED_VALUES) if len(each) >= MIN_WORD_LENGTH)
+    if any(each in text for each in words):
+        return True
+    return hide_in_message(replace_values(text, HIDDEN_IN_TRACES, lambda e: REDACTED)) != text
+
+
 def hide_in_message(text: str) -> str:
     """Return a text without the values, even if it quotes only the start or end of one.
 
     A value that has been wrapped or escaped is not found, so code that does so calls this first.
     """
+    return _replace_between(hide_distinctive_values(text), QUOTED_VALUES, _IN_QUOTES)
+
+
+def hide_distinctive_values(text: str) -> str:
+    """Like :func:`hide_in_message`, but keep the values that a text may have by chance."""
+    return _replace_between(_hide_searched_values(text), WHOLE_VALUES, _AS_WORD)
+
+
+def _replace_between(text: str, values: Collection[str], context: str) -> str:
+    found = sorted((each for each in values if each in text), key=len, reverse=True)
+    if not found:
+        return text
+    return re.sub(context.format("|".join(map(re.escape, found))), REDACTED, text)
+
+
+def _hide_searched_values(text: str) -> str:
     if not HIDDEN_IN_MESSAGES:
         return _hide_literal_passwords(text)
+    text = _unwrapped(text)
     spellings = HIDDEN_IN_MESSAGES | {each: each for each in PUBLIC_TERMS if each in text}
     hidden = replace_values(text, spellings, lambda e: e if e in PUBLIC_TERMS else REDACTED)
     parts = _ELLIPSIS.split(hidden)
@@ -164,6 +220,15 @@ def hide_in_message(text: str) -> str:
         parts[index - 1] = _hide_start_of_value(parts[index - 1])
         parts[index + 1] = _hide_end_of_value(parts[index + 1])
     return _hide_literal_passwords("".join(parts))
+
+
+def _unwrapped(text: str) -> str:
+    """Join the pieces into which ``pprint`` cuts long literals, if a value is cut that way."""
+    joined = _LITERAL_BREAK.sub("", text)
+    if joined == text:
+        return text
+    is_cut = any(joined.count(each) > text.count(each) for each in HIDDEN_IN_MESSAGES)
+    return joined if is_cut else text
 
 
 def _hide_start_of_value(text: str) -> str:
@@ -193,12 +258,13 @@ def may_stand_for(saved: str, real: str) -> bool:
 
 def original_among(saved: Any, candidates: Collection[Any]) -> Any:
     """Return the candidate that has values where ``saved`` has placeholders, or else ``saved``."""
-    text = repr(saved) if (HIDDEN_IN_TRACES or LITERAL_PASSWORDS) and candidates else ""
+    text = repr(saved) if (HIDDEN_IN_TRACES or has_hidden_values()) and candidates else ""
     if not any(REDACTED in each for each in (text, *map(decode_base64, BASE64.findall(text)))):
         return saved
     for each in candidates:
         real = repr(each)
         hidden = _hide_literal_passwords(replace_values(real, HIDDEN_IN_TRACES, lambda e: REDACTED))
+        hidden = _replace_between(hidden, WHOLE_VALUES, _AS_WORD)
         if hidden != real and (hidden == text or may_stand_for(text, real)):
             return each
     return saved
@@ -206,8 +272,7 @@ def original_among(saved: Any, candidates: Collection[Any]) -> Any:
 
 def format_json(data: Any, **options: Any) -> str:
     """Like ``json.dumps``, but without the values in the strings of a report."""
-    has_values = HIDDEN_IN_MESSAGES or LITERAL_PASSWORDS
-    return json.dumps(_hide_in_strings(data) if has_values else data, **options)
+    return json.dumps(_hide_in_strings(data) if has_hidden_values() else data, **options)
 
 
 def _hide_in_strings(data: Any) -> Any:
@@ -227,7 +292,7 @@ def spellings_of(text: str) -> Iterator[str]:
     lines = unindented(text)
     escaped = json.dumps(text)[1:-1]
     yield from (lines, escaped, repr(text)[1:-1], lines.replace("'", "''"))
-    yield repr(data)[2:-1]
+    yield from (repr(data)[2:-1], ascii(text)[1:-1])
     yield json.dumps(escaped)[1:-1]  # the summary of a patch quotes a JSON document as a string
     yield from (quote(data, safe=""), quote_plus(data), b64encode(data).decode().rstrip("="))
 

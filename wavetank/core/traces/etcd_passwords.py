@@ -17,6 +17,7 @@ from wavetank.core.secrets.passwords import CREDENTIAL_NAME, setting_passwords
 from wavetank.core.secrets.secret_annotations import REDACTED
 from wavetank.core.secrets.secret_texts import register_stored_password
 from wavetank.core.traces.codec import to_json_data
+from wavetank.model.etcd.byte_strings import bytes_of
 from wavetank.model.etcd.cluster import EtcdState
 from wavetank.model.etcd.own_clients import OpenOwnWatch, OwnRequest, SendOwnRequest
 from wavetank.model.etcd.requests import (
@@ -63,6 +64,13 @@ def _as_text(value: object) -> str:
     return str(value) if isinstance(value, str | int) else ""
 
 
+def _as_bytes(value: object) -> bytes:
+    """Return what a library receives. The model has a binary value as a text with escapes."""
+    if isinstance(value, bytes | bytearray):
+        return bytes(value)
+    return bytes_of(_as_text(value).encode(errors="replace").decode())
+
+
 def register_request(
     request: object, other_spellings: Callable[[str], Iterable[str]] = lambda text: ()
 ) -> None:
@@ -73,7 +81,10 @@ def register_request(
                 register_request(each, other_spellings)
         case Put(key=key, value=value) | Compare(key=key, target="value", value=value):
             for password in passwords_under(key, value):
-                register_stored_password(password, _as_text(key), _as_text(value), other_spellings)
+                text = _as_text(value)
+                register_stored_password(
+                    password, _as_text(key), text, _as_bytes(value), other_spellings
+                )
 
 
 def register_requests_in(actions: Iterable[object]) -> None:

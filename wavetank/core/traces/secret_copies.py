@@ -24,6 +24,7 @@ from wavetank.core.secrets.secret_annotations import REDACTED
 from wavetank.core.secrets.secret_texts import (
     HIDDEN_IN_MESSAGES,
     HIDDEN_IN_TRACES,
+    hide_distinctive_values,
     hide_in_message,
     register_passwords,
     replace_values,
@@ -88,7 +89,7 @@ def safe_to_save(trace: Trace) -> Trace:
     calls = trace.machine.calls if trace.machine else ()
     for call in calls:
         arguments = call.arguments or ""
-        if hide_in_message(arguments) != arguments:
+        if hide_distinctive_values(arguments) != arguments:
             places.append(f"an argument of the rule {call.rule}")
     if _count_hidden_places(hidden) > 1:  # a replay finds one by trying every place
         places.append("the arguments of the calls at which its faults are injected")
@@ -103,12 +104,16 @@ def safe_to_save(trace: Trace) -> Trace:
 
 def _redact(trace: Trace) -> tuple[Trace, list[str]]:
     """Return the trace with placeholders, and the names of the fields that have to keep a value."""
+    real_inputs = trace.inputs
     if _has_etcd_clients(trace.config):
         register_etcd_passwords(trace.config, trace.actions)
         trace = _with_hidden_places(trace)
         everything = _Redaction()
         everything.in_etcd_trace(trace)
     elif cluster_config(trace.config) is not None:
+        from wavetank.core.traces.cluster_secrets import without_secret_values  # slow to import
+
+        trace = without_secret_values(trace)
         inputs = (trace.config, *map(without_summary, (*trace.actions, *trace.loop)))
         data = [*(to_json_data(each, terse=True) for each in inputs), trace.made_by.get("plan", "")]
         register_passwords(data)
@@ -124,7 +129,7 @@ def _redact(trace: Trace) -> tuple[Trace, list[str]]:
             for each in trace.explanation
         ),
     )
-    if not everything.found:
+    if not everything.found and trace.inputs == real_inputs:
         return trace, []
     model = model_named(trace.model)
     checked = (
@@ -132,7 +137,7 @@ def _redact(trace: Trace) -> tuple[Trace, list[str]]:
     )
     with put_back(defect_named(trace.defect) if trace.defect else None):
         hidden, kept = _hide_most(trace, checked, list(everything.found))
-        if hidden is trace or not trace.digests:
+        if hidden.inputs == real_inputs or not trace.digests:
             return hidden, kept
         digests = sampled_digests(model, hidden.config, hidden.actions)
     return evolve(hidden, digests=digests, version=TRACE_VERSION), kept
@@ -159,6 +164,8 @@ def _hide_most(
     trace: Trace, checked: tuple[Invariant, ...], copies: list[_Copy]
 ) -> tuple[Trace, list[str]]:
     """Hide all copies at once; failing that, each value; and failing that, in each field."""
+    if not copies:
+        return trace, []
     workloads: dict[Any, None] = {}
     course = list(_play(trace, checked, workloads))
     of_values = ([each for each in copies if each[0] == value] for value in dict(copies))

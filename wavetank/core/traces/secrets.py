@@ -31,7 +31,6 @@ from wavetank.model.apiserver.admission.recorded_replies import WebhookReply
 from wavetank.model.apiserver.last_applied import LAST_APPLIED_ANNOTATION as LAST_APPLIED
 from wavetank.model.cluster.clients import Call
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.interface import Action
 from wavetank.model.json_data import map_children
 
 _PUBLIC_FIELDS = ("apiVersion", "kind", "type", "immutable")
@@ -56,17 +55,12 @@ def redact_calls(calls: Iterable[Call]) -> list[Call]:
     return list(map(SecretRedactor().call, calls))
 
 
-def redact_requests(actions: Iterable[Action]) -> tuple[Action, ...]:
-    """Return the actions of a run without the Secret values that external clients have sent."""
-    redactor = SecretRedactor()
-    return tuple(redactor.call(each) if isinstance(each, Call) else each for each in actions)
-
-
 class SecretRedactor:
     """Assigns placeholders in the order in which values first appear."""
 
     def __init__(self) -> None:
         self._placeholders: dict[bytes, str] = {}
+        self._keeps_lengths = True
 
     def config(self, config: Any) -> Any:
         """Redact the Secrets that a cluster starts with."""
@@ -273,7 +267,7 @@ class SecretRedactor:
             # A value such as .dockerconfigjson must remain a JSON object.
             is_object = parse_json_object(value.decode(errors="replace")) is not None
             text = f'{{"{REDACTED}":{number}}}' if is_object else f"{REDACTED}-{number}"
-            if len(value) >= _MIN_LENGTH_PRESERVED:
+            if self._keeps_lengths and len(value) >= _MIN_LENGTH_PRESERVED:
                 text = text.ljust(len(value))
             self._placeholders[value] = text
         return self._placeholders[value]
@@ -281,3 +275,9 @@ class SecretRedactor:
 
 def _encode_base64(text: str) -> str:
     return b64encode(text.encode()).decode()
+
+
+def redact_requests(actions: Iterable[Any]) -> tuple[Any, ...]:
+    """Return the actions of a run without the Secret values that external clients have sent."""
+    redactor = SecretRedactor()
+    return tuple(redactor.call(each) if isinstance(each, Call) else each for each in actions)

@@ -205,7 +205,7 @@ def as_initial_object(obj: Any) -> Any:
     """Return the object as it is put into the initial state, and thus into traces.
 
     Old UIDs, a pod's node and scheduling gates are removed. A Secret keeps its keys but not its
-    values, nor those of annotations in which tools may keep a copy.
+    values, nor those of annotations in which tools may keep a copy. A test puts them back.
     """
     if obj.metadata.uid:
         obj = without_uids(obj)

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from wavetank.manifests.inventory.further_parts import CONTROLLERS_BY_NAME
-from wavetank.manifests.inventory.initial_objects import gated_workloads
+from wavetank.manifests.inventory.initial_objects import BLANK_SECRET_VALUE, gated_workloads
 from wavetank.manifests.unsimulated import (
     STORED_ONLY_KINDS,
     UNCREATED_KINDS,
@@ -22,7 +22,7 @@ from wavetank.stateful.pass_warnings import Gaps, note_gap
 
 _KEY_PREFIX = "unsimulated: "
 
-_SECRET_VALUES = "the values of Secrets are not simulated, and read as placeholders"
+_SECRET_VALUES = "a value of a Secret that is encrypted, or is set at run time, reads as {}"
 """Only a failure says this, because a test that passes has probably read just the keys."""
 
 
@@ -49,12 +49,16 @@ def note_read(
     if cause := _why_not_created(plane, kind):
         is_given = any(each.kind == kind for each in (*plane.config.objects, *plane.config.edits))
         note_gap(gaps, _KEY_PREFIX + kind, "" if found or is_given else cause)
-    if kind == "Secret" and found and "data" in names:
+    if kind == "Secret" and "data" in names and any(map(_has_unknown_value, found)):
         note_gap(gaps, _SECRET_VALUES, "")
     for field in named_unwritten_fields(kind, names) if found else ():
         cause = f"the field {field} of a {kind} is not simulated, so it stays empty"
         is_set = any(_has_value(encode_object(each), field) for each in found)
         note_gap(gaps, _KEY_PREFIX + cause, "" if is_set else cause)
+
+
+def _has_unknown_value(secret: Any) -> bool:
+    return BLANK_SECRET_VALUE in secret.data.values()
 
 
 def unsimulated_causes(gaps: Gaps) -> Iterator[str]:

@@ -15,13 +15,8 @@ from typing import Any
 from attrs import frozen
 from hypothesis import Phase, core, settings
 
-from wavetank.core.secrets.secret_annotations import REDACTED
-from wavetank.core.secrets.secret_texts import (
-    HIDDEN_IN_TRACES,
-    format_json,
-    hide_in_message,
-    replace_values,
-)
+from wavetank.core.secrets.secret_texts import hide_in_message, may_have_value
+from wavetank.manifests.data_paths import walk_values
 from wavetank.stateful.context.machine_test import MachineTest
 from wavetank.stateful.hypothesis_api.draws import without_addresses
 from wavetank.stateful.uses import Use
@@ -100,6 +95,10 @@ def _key_of(test: MachineTest) -> bytes:
 
 
 def _shows_secret(case: Any) -> bool:
-    """Return whether a report or a trace would hide a part of this JSON data."""
-    hidden = replace_values(format_json(case), HIDDEN_IN_TRACES, lambda value: REDACTED)
-    return hidden != json.dumps(case)
+    """Return whether JSON data may have a password or a Secret's value, even a short one.
+
+    Leaving a case out only costs time. Hypothesis's choices are UTF-8, which is read as Latin-1.
+    """
+    texts = [each for _, each in walk_values(case) if isinstance(each, str)]
+    choices = [each.encode("latin-1", "ignore").decode(errors="ignore") for each in texts]
+    return any(map(may_have_value, {*texts, *choices}))

@@ -10,6 +10,7 @@ from attrs import evolve
 from wavetank.core.models import model_named
 from wavetank.core.runs.fair_schedule import is_fair_work
 from wavetank.core.runs.run import Run
+from wavetank.core.traces.cluster_secrets import with_blank_secrets
 from wavetank.core.traces.drift import first_drifted_step, is_users_code_unchanged
 from wavetank.core.traces.secret_copies import without_secret_copies
 from wavetank.core.traces.trace import Trace
@@ -23,6 +24,9 @@ from wavetank.stateful.options.accepted_findings import ACCEPT_TITLE
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import MachineClass
+
+FIRST_VERSION_WITH_NUMBERED_SECRETS = 17
+"""In a trace of an earlier format, all initial values of Secrets are one constant."""
 
 
 def skipped_numbers(trace: Trace, skipped: Iterable[object]) -> tuple[int, ...]:
@@ -52,6 +56,8 @@ def has_saved_configuration(trace: Trace, run: Run[Any]) -> bool:
     if run.config == trace.config:  # an earlier release saved literal passwords
         return True
     now = without_secret_copies(evolve(trace, config=run.config, digests=()))
+    if trace.version < FIRST_VERSION_WITH_NUMBERED_SECRETS:
+        return bool(with_blank_secrets(now.config) == with_blank_secrets(trace.config))
     return bool(now.config == trace.config)
 
 

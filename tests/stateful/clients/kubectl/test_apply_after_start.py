@@ -4,9 +4,11 @@ from base64 import b64encode
 
 import pytest
 
+from tests.core.traces.test_secret_copies import trace_of
 from tests.fidelity.test_apply import as_text, deployment, manifest, pod_spec, read
 from tests.fidelity.test_apply import start as start
 from wavetank import BadInput
+from wavetank.core.traces.trace_file import dump_trace
 
 pytestmark = pytest.mark.slow
 
@@ -60,8 +62,9 @@ def test_apply_and_patch_agree_on_a_secrets_values(start):
     for same in (manifest("Secret", "db", data={"key": encoded}), rotated):
         cluster.kubectl.apply(same)
         assert cluster.state.get("Secret", "db").data == rotated.data
-    run = cluster._wavetank.run
-    assert not any(each in repr((run.config, run.actions)) for each in ("d-value", encoded))
+    assert rotated.data["key"] == encoded
+    text = dump_trace(trace_of(cluster))
+    assert not any(each in text for each in ("d-value", encoded))
 
 
 def test_a_nodes_lease_is_left_to_its_kubelet(start):

@@ -1,7 +1,7 @@
 """Adapts a write to what the start of the cluster has done to the same object's manifest.
 
-The start replaces UIDs and the values of Secrets, lifts scheduling gates, and may move a pod or
-remove an operator's ownership. Applying that manifest again must not undo any of it.
+The start replaces UIDs, lifts scheduling gates, and may move a pod or remove an operator's
+ownership. Applying that manifest again must not undo any of it.
 """
 
 from __future__ import annotations
@@ -17,6 +17,7 @@ from wavetank.model.api.object_codec import decode_object, encode_object, prepar
 from wavetank.model.apiserver.last_applied import LAST_APPLIED_ANNOTATION
 from wavetank.model.evolve import evolve
 from wavetank.stateful.execution.execution import Execution
+from wavetank.stateful.options.secret_values import hide_secret_values
 
 
 def _find(objects: tuple[Any, ...], kind: str, key: str) -> Any:
@@ -34,20 +35,14 @@ def _as_read(execution: Execution[Any], kind: str, key: str) -> Any:
     return read_built_in_object(place.tree, place)[0]
 
 
-def redact_secret(execution: Execution[Any], key: str, data: Any) -> Any:
-    """Return the JSON of a Secret, or of its patch, with placeholders."""
-    config = execution.plane.config
-    objects = (*config.nodes, *config.objects, *config.edits)
-    return execution.kubectl.secrets.write_over(_as_read(execution, "Secret", key), data, objects)
-
-
 def adapt_like_initial(execution: Execution[Any], obj: Any) -> Any:
     """Return the object to apply. Unless it is a Secret or an initial object, it is unchanged."""
     key = key_of(obj)
     if obj.kind == "Secret":
         data = encode_object(obj)
         data["metadata"].get("annotations", {}).pop(LAST_APPLIED_ANNOTATION, None)
-        obj = prepare_for_storage(decode_object(redact_secret(execution, key, data)))
+        obj = prepare_for_storage(decode_object(data))
+        hide_secret_values([data], execution.plane.config)
     if (read := _as_read(execution, obj.kind, key)) is None:
         return obj
     is_from_dump = read.metadata.uid and read.metadata.uid == obj.metadata.uid
