@@ -24,6 +24,9 @@ _CLIENT_PACKAGES = frozenset(
 )
 """Any other installed package may be the code under test."""
 
+_CLIENTS_WITH_OWN_TASKS = frozenset(("kr8s", "grpc"))
+"""The request of any other client is on another task only if some code has put it there."""
+
 _WRAPPERS = frozenset(("pydantic", "anyio", "wavetank"))
 """These can stand between a caller and its client, as the standard library can."""
 
@@ -38,7 +41,8 @@ def is_own_check(origin: Origin, test_files: Collection[str]) -> bool:
         return False
     inner = list(takewhile(lambda each: not is_users_file(each.file), reversed(origin.stack)))
     called = _first_package(reversed(inner))
-    return not called or called in _CLIENT_PACKAGES
+    is_same_task = line in origin.stack
+    return not called or called in (_CLIENT_PACKAGES if is_same_task else _CLIENTS_WITH_OWN_TASKS)
 
 
 def _first_package(lines: Iterable[SourceLine]) -> str:
