@@ -148,6 +148,8 @@ def test_a_read_in_the_tests_own_assertion_gets_no_injection():
         assert not core_api().list_namespaced_secret("default").items
         assert all(each.metadata.name for each in lightkube.Client().list(ConfigMap))
         assert json.load(urlopen(self.api_url + CONFIG_MAPS))["kind"] == "ConfigMapList"
+        with pytest.raises(client.exceptions.NotFoundException):
+            core_api().read_namespaced_secret("missing", "default")
         asyncio.run(check_asynchronously())
 
     assert "injection point" not in summary_of(check, Empty, lost_replies=True, restart_after=1)

@@ -101,6 +101,29 @@ def test_the_server_ends_a_watch_without_a_timeout_after_half_an_hour(bookmarks)
     assert len(events[:-1]) == bookmarks
 
 
+def test_a_client_that_only_gets_bookmarks_may_wait_for_a_long_timeout():
+    def go(self):
+        query = f"resourceVersion={self.prepare()}&allowWatchBookmarks=true&timeoutSeconds=4000"
+        return self.timed_events(f"{CONFIG_MAPS}?watch=true&{query}")
+
+    assert once(go, Empty)[-1] == (4000, "end")
+
+
+def test_bookmarks_wait_while_their_client_is_cut_off():
+    seen = set()
+
+    def go(self):
+        def follow():
+            with suppress(OSError):
+                seen.add(self.timed_events(f"{CONFIG_MAPS}?watch=true&{query}")[0][0])
+
+        query = f"resourceVersion={self.prepare()}&allowWatchBookmarks=true&timeoutSeconds=100"
+        self.concurrently(follow, pause=0, cut_off=70)
+
+    summary_of(go, Empty)
+    assert min(seen) == 60 and max(seen) >= 70
+
+
 @pytest.mark.parametrize("has_bookmarks", [False, True])
 def test_a_client_that_keeps_reopening_a_quiet_watch_never_finishes(has_bookmarks):
     def go(self):

@@ -40,6 +40,7 @@ class CallHistory:
         self.healed_fault: Action | None = None
         self.watches: list[EtcdWatch] = []
         self.has_untried_silence = False
+        self._watch_timeouts: dict[str, int] = {}
         self._on_last_injection: Callable[[], None] = lambda: None
 
     def note_rule(self, name: str) -> None:
@@ -69,6 +70,20 @@ class CallHistory:
     def note_untried_silence(self) -> None:
         """Record that a library has opened a watch which the search may not silence."""
         self.has_untried_silence = True
+
+    @contextmanager
+    def timing_watch(self, name: str, seconds: int) -> Iterator[None]:
+        """Record for the block that the API server will end a watch after that many seconds."""
+        self._watch_timeouts[name] = seconds
+        try:
+            yield
+        finally:
+            del self._watch_timeouts[name]
+
+    @property
+    def longest_watch(self) -> int:
+        """The longest timeout of a watch that is open, or -1."""
+        return max(self._watch_timeouts.values(), default=-1)
 
     def heal_at_once(self, fault: Action) -> None:
         """Let procedures repair this fault as soon as they can."""

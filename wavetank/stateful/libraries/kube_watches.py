@@ -85,15 +85,24 @@ class ServedWatch:
         self._stream = stream
         self._history = history
         self._time = calls.execution.time
-        self._deadline = self._time.after(stream.seconds or MIN_WATCH_SECONDS)
+        self._seconds = stream.seconds or MIN_WATCH_SECONDS
+        self._deadline = self._time.after(self._seconds)
         self._next_bookmark = self._time.after(BOOKMARK_SECONDS) if self._watch.bookmarks else inf
         self._is_first_event = True
 
     def serve(self, target: str) -> None:
         """Send its events, until it ends or the client closes the connection."""
         __tracebackhide__ = True
-        peer = self._calls.peer
+        execution = self._calls.execution
         self._calls.note_watch()
+        with execution.calls.timing_watch(self._stream.watch, self._seconds):
+            self._stream_events(target)
+        with execution.as_one_step():
+            execution.advance(HangUp(self._stream.watch), as_is=True)
+
+    def _stream_events(self, target: str) -> None:
+        __tracebackhide__ = True
+        peer = self._calls.peer
         peer.send(encode_stream_head(keeps=True))
         while self._await_news():
             delivery = self._calls.deliver("api.watch_events", target, self._take).response
@@ -104,8 +113,6 @@ class ServedWatch:
             if delivery.is_last:
                 peer.send(encode_chunk(b""))
                 break
-        with self._calls.execution.as_one_step():
-            self._calls.execution.advance(HangUp(self._stream.watch), as_is=True)
 
     def _send(self, events: Sequence[WatchEvent]) -> None:
         for event in events:  # some clients expect one in each chunk

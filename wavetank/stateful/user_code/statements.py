@@ -55,7 +55,7 @@ def drops_result(code: CodeType, offset: int) -> bool:
 
 
 def is_in_assertion(file: str, line: int) -> bool:
-    """Return whether a line is part of an ``assert``, or of a call such as ``assertEqual``."""
+    """Return whether a line is in an ``assert``, an ``assertEqual`` or a ``pytest.raises``."""
     return _is_in_assertion(parse_file(file), line)
 
 
@@ -64,8 +64,10 @@ def _is_in_assertion(tree: ast.Module, line: int) -> bool:
     match list(_around(tree, line)):
         case [*_, ast.Assert()]:
             return True
-        case [*_, ast.Expr(ast.Call(ast.Attribute(ast.Name("self"), method)))]:
-            return method.startswith("assert")
+        case [*_, ast.Expr(ast.Call(ast.Attribute(_, method)))] if method.startswith("assert"):
+            return True
+        case [*_, ast.With() as block, _]:
+            return _expects_error(block)
     return False
 
 
@@ -77,12 +79,15 @@ def expects_refusal(file: str, line: int) -> bool:
 @lru_cache(maxsize=256)
 def _expects_refusal(tree: ast.Module, line: int) -> bool:
     nesting = list(_around(tree, line))
-    blocks = (each for each in nesting if isinstance(each, ast.With))
-    managers = (item.context_expr for block in blocks for item in block.items)
-    if any(isinstance(e, ast.Call) and last_name(e.func) in _EXPECTING_ERRORS for e in managers):
+    if any(_expects_error(each) for each in nesting if isinstance(each, ast.With)):
         return True
     functions = [e for e in nesting if isinstance(e, ast.FunctionDef | ast.AsyncFunctionDef)]
     return bool(functions) and any(map(_asserts_client_error, ast.walk(functions[-1])))
+
+
+def _expects_error(block: ast.With) -> bool:
+    managers = (each.context_expr for each in block.items)
+    return any(isinstance(e, ast.Call) and last_name(e.func) in _EXPECTING_ERRORS for e in managers)
 
 
 def _asserts_client_error(node: ast.AST) -> bool:

@@ -21,11 +21,13 @@ MAX_WAIT_FOR_POD = 7 * 86_400
 
 
 def may_end_quiet_wait(execution: Execution[Any], quiet_seconds: float) -> bool:
-    """Return whether time alone will still end a container, start a Job, or end a fault."""
+    """Return whether time alone will still end a container, a fault or a watch, or start a Job."""
     if execution.definitions.kind is not MachineKind.CLUSTER or quiet_seconds > MAX_WAIT_FOR_POD:
         return False
     plane = execution.plane
     if execution.time.schedule.outages.ends_in(plane.clock):
+        return True
+    if quiet_seconds <= execution.calls.longest_watch:
         return True
     is_early = quiet_seconds <= MAX_WAIT_FOR_CRON_JOB
     if is_early and any(not each.spec.suspend for each in plane.objects(CronJob)):
