@@ -71,7 +71,10 @@ def parse_log_options(query: Mapping[str, str], name: str) -> LogOptions:
         )
     except ValueError as error:
         raise HttpError(failure_response(400, str(error))) from None
-    if causes := _invalid_options(options):
+    causes = _invalid_options(options)
+    if "stream" in query:  # its feature gate is off by default
+        causes.append(Cause("stream", FORBIDDEN, "Forbidden: may not be specified"))
+    if causes:
         texts = [f"{each.field}: {each.message}" for each in causes]
         listed = f"[{', '.join(texts)}]" if texts[1:] else texts[0]
         message = f'PodLogOptions "{name}" is invalid: {listed}'
@@ -140,6 +143,7 @@ def open_log(plane: ControlPlane, pod: Pod, options: LogOptions) -> LogStream | 
         host = plane.machines[node].address if node in plane.machines else ""
         address = f"{host or node}:{KUBELET_PORT}"
         url = f"https://{address}/containerLogs/{key_of(pod)}/{name}"
+        url += "?follow=true" if options.follow else ""
         raise HttpError(failure_response(500, f'Get "{url}": dial tcp {address}: {problem}', ""))
     machine = plane.machines[node]
     if pod.status.start_time is None and pod.metadata.uid not in machine.pods:

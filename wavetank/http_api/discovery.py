@@ -39,10 +39,14 @@ _SUBRESOURCES: Mapping[str, tuple[str, str, str, tuple[str, ...]]] = {
     "scale": ("autoscaling", "v1", "Scale", ("get", "patch", "update")),
     "binding": ("", "v1", "Binding", ("create",)),
     "eviction": ("policy", "v1", "Eviction", ("create",)),
+    "log": ("", "v1", "Pod", ("get",)),
     "finalize": ("", "v1", "Namespace", ("update",)),
     "token": ("authentication.k8s.io", "v1", "TokenRequest", ("create",)),
 }
 """Group, version, kind and verbs of each subresource. ``status`` uses its parent's kind."""
+
+_SUBRESOURCES_OF_HANDLER = {("", "ServiceAccount"): ("token",), ("", "Pod"): ("log",)}
+"""By group and kind, the subresources that the handler serves, and not the model's API server."""
 
 
 @frozen
@@ -111,9 +115,7 @@ def _short_names(row: Kind) -> dict[str, list[str]]:
 
 def _subresources_of(row: Kind) -> Iterator[tuple[str, str, str, str, tuple[str, ...]]]:
     """Yield the name, group, version, kind and verbs of each subresource."""
-    is_account = (row.group, row.kind) == ("", "ServiceAccount")  # tokens are issued in ``tokens``
-    names = (*row.subresources, "token") if is_account else row.subresources
-    for name in names:
+    for name in (*row.subresources, *_SUBRESOURCES_OF_HANDLER.get((row.group, row.kind), ())):
         like_parent = (row.group, row.version, row.kind, ("get", "patch", "update"))
         yield (name, *_SUBRESOURCES.get(name, like_parent))
 
