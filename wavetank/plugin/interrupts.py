@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import os
 import signal
-import sys
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext, suppress
 from typing import TYPE_CHECKING, Any
@@ -23,7 +22,7 @@ from wavetank.core.interrupts.signals import (
 )
 from wavetank.core.output.brief import briefly
 from wavetank.core.output.failure_listener import STOP_REASON, announce_interrupt, listening
-from wavetank.plugin.item_kinds import is_machine, is_simulation_test, runs_machine
+from wavetank.plugin.item_kinds import is_machine, is_simulation_test, is_trace_item, runs_machine
 from wavetank.plugin.progress import log_at_once, log_if_slow
 from wavetank.plugin.settings import is_brief
 from wavetank.plugin.trace_origins import expects_failure, note_machine
@@ -48,8 +47,7 @@ def keeping_failures(item: pytest.Item) -> Iterator[None]:
 
 def ending_when_interrupted(item: pytest.Item) -> AbstractContextManager[None]:
     """Let no code of a plain test or a replay swallow an interrupt. A machine's runner does so."""
-    items = sys.modules.get("wavetank.plugin.items")
-    is_replay = items is not None and isinstance(item, items.TraceItem)
+    is_replay = is_trace_item(item)
     if is_machine(item) or not (is_replay or is_simulation_test(item) or runs_machine(item)):
         return nullcontext()
     from wavetank.core.interrupts.ending import ending_on_interrupt  # other tests do not need it

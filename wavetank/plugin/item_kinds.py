@@ -21,6 +21,12 @@ def runs_machine(item: pytest.Item) -> bool:
     return is_possible and "run_state_machine_as_test" in getattr(code, "co_names", ())
 
 
+def is_trace_item(item: pytest.Item) -> bool:
+    """Return whether it replays a saved trace without a test function."""
+    items = sys.modules.get("wavetank.plugin.items")
+    return items is not None and isinstance(item, items.TraceItem)
+
+
 def is_simulation_test(item: pytest.Item) -> bool:
     """Return whether it is a machine's ``TestCase``, or uses ``tank`` or ``tank_simulation``."""
     return is_machine(item) or "tank_simulation" in getattr(item, "fixturenames", ())

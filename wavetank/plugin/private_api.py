@@ -33,6 +33,31 @@ def has_applicable_xfail_mark(item: pytest.Item) -> bool:
     return False
 
 
+# Reports.
+
+
+def take_captured(config: pytest.Config) -> dict[str, str]:
+    """Remove and return what pytest has captured for a report so far, by its section's name.
+
+    The fixtures ``capsys`` and ``caplog`` have buffers of their own.
+    """
+    captured = {}
+    capture: Any = config.pluginmanager.getplugin("capturemanager")
+    if capture is not None and capture._global_capturing is not None:
+        captured["stdout"], captured["stderr"] = capture.read_global_capture()
+    logs: Any = config.pluginmanager.getplugin("logging-plugin")
+    if logs is not None:
+        captured["log"] = logs.report_handler.stream.getvalue()
+        logs.report_handler.reset()
+    return captured
+
+
+def error_of_test_case(item: pytest.Item) -> BaseException | None:
+    """Return the error of a test of unittest. Its call does not raise that."""
+    recorded = vars(item).get("_excinfo")
+    return recorded[0].value if recorded else None
+
+
 # Fixtures.
 
 

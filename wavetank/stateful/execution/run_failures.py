@@ -7,6 +7,7 @@ from functools import partial
 from typing import Any
 
 from wavetank.core.errors import InvariantRaised
+from wavetank.core.output.run_listener import announce_failed_run
 from wavetank.invariants.invariant import InvariantViolation, Kind, is_user_declared
 from wavetank.model.api.field_hints import add_field_hint
 from wavetank.stateful.claims.own_invariants import (
@@ -37,6 +38,7 @@ def end_timeline(execution: Execution[Any], error: BaseException | None) -> Mach
 def failure_from(execution: Execution[Any], error: BaseException) -> MachineFailure:
     """Return the failure that an exception stands for. Call this before the run's cleanup."""
     reject_kubeconfig_error(error)
+    announce_failed_run(error)
     is_built_in = isinstance(error, InvariantViolation) and bool(execution.run.findings)
     add_field_hint(error, partial(_helper_hint, execution))
     _hide_secrets_in_arguments(execution)
