@@ -44,7 +44,9 @@ def with_fix(item: pytest.Item, trace: Trace) -> Trace:
         return with_section(trace, FIX_TITLE, not_tried(reason))
     announce_failure(trace)
     with reading_as(options):
-        lines = find_fix(_PlainTestTrials(item), machine._wavetank.setup, seconds)
+        execution = machine._wavetank
+        trials = _PlainTestTrials(item)
+        lines = find_fix(trials, execution.setup, seconds, procedures=execution.calls.procedures)
     return with_section(trace, FIX_TITLE, lines)
 
 

@@ -81,6 +81,14 @@ _FOR_THE_CULPRIT: dict[CauseKind, tuple[Remedy, ...]] = {
 """Remedies for the workload that a cause is about, which may be another. They go first."""
 
 
+_TOO_FEW_REPLICAS = (CauseKind.SINGLE_REPLICA, CauseKind.OVERLOADED, CauseKind.EVICTION_REFUSED)
+
+
+def lacks_replicas(causes: Iterable[Cause]) -> bool:
+    """Return whether the causes show that a workload has too few, whatever a client does."""
+    return any(each.kind in _TOO_FEW_REPLICAS for each in causes)
+
+
 def suggested_remedies(causes: Iterable[Cause]) -> Iterator[tuple[Remedy, str]]:
     """Yield each remedy that the causes suggest, with the kind and key of its workload."""
     causes = list(causes)

@@ -48,11 +48,12 @@ from wavetank.engine.fixes.candidates import (
     in_order,
     weakened,
 )
-from wavetank.engine.fixes.guidance import GENERAL_REMEDIES, suggested_remedies
+from wavetank.engine.fixes.guidance import GENERAL_REMEDIES, lacks_replicas, suggested_remedies
 from wavetank.engine.fixes.obstacles import GENERATED, describe_left_over
 from wavetank.engine.fixes.own_drains import find_blocked_drain
 from wavetank.engine.fixes.placement_remedies import MIN_DOMAINS_CAVEAT
 from wavetank.engine.fixes.question_trials import NO_SERVICE_FARES_WORSE, QuestionTrials
+from wavetank.engine.fixes.remedies import MORE_REPLICAS
 from wavetank.engine.fixes.trials import FailedTest, Refutation, SeparateClaims
 from wavetank.invariants.plurals import format_count
 from wavetank.manifests.fixes.edits import Edit
@@ -109,9 +110,14 @@ def search_for_fix(
     seconds: float,
     conditions: TrialConditions = reading_through,
     claims: SeparateClaims | None = None,
+    *,
+    has_client: bool = False,
 ) -> list[str]:
-    """Return the lines that give a fix or say why there is none."""
-    search = _Search(test, seconds, conditions, claims)
+    """Return the lines that give a fix or say why there is none.
+
+    If the failed run ``has_client``, a further replica might only hide a defect in that code.
+    """
+    search = _Search(test, seconds, conditions, claims, has_client=has_client)
     try:
         lines = search.run(behaviours, ranges)
     except OutOfTime:
@@ -152,7 +158,10 @@ class _Search:
         seconds: float,
         conditions: TrialConditions,
         claims: SeparateClaims | None,
+        *,
+        has_client: bool,
     ) -> None:
+        self._has_client = has_client
         self._test, self._original, self._conditions = test, Overlay(), conditions
         self._queue: list[tuple[tuple[int, ...], Candidate, frozenset[str]]] = []
         self._serial = count()
@@ -340,6 +349,8 @@ class _Search:
         would_hide = any(each.kind is CauseKind.INACTIVE_AUTOSCALER for each in failure.causes)
         if not is_unsuggested and not would_hide:
             options += [(_GUESS, remedy, name) for name in suspects for remedy in GENERAL_REMEDIES]
+        if self._has_client and not lacks_replicas(failure.causes):
+            options = [each for each in options if each[1] is not MORE_REPLICAS]
         blamed = blamed.union(suspects[:1])
         permitted = self._workloads.permitted
         combined = permitted(self._workloads.with_remedy_for_each(parent, failure.causes))

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import io
 import warnings
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, redirect_stderr, redirect_stdout, suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any
@@ -25,6 +25,7 @@ from wavetank.core.files.input_warnings import listen_for_warnings
 from wavetank.core.runs.run import Run
 from wavetank.core.runs.step_cache import StepCache
 from wavetank.core.settings.fix_limit import fix_seconds_given
+from wavetank.core.traces.places import LOSS_EVENTS, SCHEDULE_EVENTS, Interruption
 from wavetank.core.variants.convergence import NotConverged
 from wavetank.core.variants.restrictions import cluster_config
 from wavetank.engine.fixes.search import FIX_TITLE, not_tried, search_for_fix
@@ -37,6 +38,7 @@ from wavetank.manifests.overlay import Overlay, reading_through
 from wavetank.search.reduction.reads import OutsideSlice
 from wavetank.search.timelines.playback import play_timeline
 from wavetank.search.timelines.timeline import Timeline
+from wavetank.stateful.calls.rule_log import RuleLog
 from wavetank.stateful.claims.own_invariants import deadline_key, failed_subject
 from wavetank.stateful.context.case_failures import CaseFailure
 from wavetank.stateful.context.current_test import running
@@ -59,6 +61,9 @@ from wavetank.stateful.traces.machine_traces import add_section, repeat_failure_
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine
 
+_OF_CLIENTS = (Interruption.KILL, Interruption.LATE_WRITE, *LOSS_EVENTS, *SCHEDULE_EVENTS)
+"""What a client's code must cope with, whatever the manifests say."""
+
 
 def add_fix(test: MachineTest, wanted: settings, failure: CaseFailure) -> None:
     """Add a fix to the failure of a user's claim about manifests, or say that none was found."""
@@ -76,16 +81,22 @@ def add_fix(test: MachineTest, wanted: settings, failure: CaseFailure) -> None:
     elif _is_mistake_in_test(found.error):
         name = type(found.error).__name__
         lines = not_tried(f"the test itself raises {name}; correct that first")
+    elif _needs_interrupted_client(found):
+        lines = not_tried("it fails only if a client is interrupted; repair that client's code")
     else:
         trials = _MachineTrials(test, wanted, failure)
-        lines = find_fix(trials, test.setup(), seconds, claims=trials)
+        lines = find_fix(trials, test.setup(), seconds, trials, found.procedures)
     add_section(found.error, FIX_TITLE, lines)
 
 
 def find_fix(
-    test: FailedTest, setup: MachineSetup, seconds: float, claims: SeparateClaims | None = None
+    test: FailedTest,
+    setup: MachineSetup,
+    seconds: float,
+    claims: SeparateClaims | None = None,
+    procedures: Iterable[tuple[str, RuleLog]] = (),
 ) -> list[str]:
-    """Return the lines that give a fix or say why there is none."""
+    """Return the lines that give a fix or say why there is none, for a run with ``procedures``."""
     cluster = cluster_config(setup.start.config)
     if cluster is None or setup.assumptions is None:
         return not_tried("the test does not start from manifests")
@@ -93,8 +104,19 @@ def find_fix(
     search = partial(
         search_for_fix, test, cluster.behaviours, ranges, seconds, trial_conditions, claims
     )
+    has_client = any(_is_client(log) for _, log in procedures)
     with reduced_gc_frequency():
-        return call_in_large_stack_chunk(search)
+        return call_in_large_stack_chunk(partial(search, has_client=has_client))
+
+
+def _is_client(log: RuleLog) -> bool:
+    return bool(log.library_work or log.clients)
+
+
+def _needs_interrupted_client(failure: MachineFailure) -> bool:
+    """Shrinking has left only the injections that the failure needs."""
+    logs = (log for _, log in failure.procedures if _is_client(log))
+    return any(each.interruption in _OF_CLIENTS for log in logs for each in log.injected)
 
 
 @contextmanager
