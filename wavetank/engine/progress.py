@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from contextvars import ContextVar
+from functools import partial
 from time import monotonic
 
 from wavetank.core.interrupts.signals import sigterm_as_interrupt
@@ -30,6 +31,8 @@ class _Progress:
         self._show: Callable[[str], None] | None = None
         self.covered: dict[str, str] = {}
         self.processes = ""
+        self.runs = 0
+        self.describe_search: Callable[[int], str] | None = None
 
     def show(self, describe: Callable[[], str]) -> None:
         if monotonic() < self._due:
@@ -73,6 +76,39 @@ def show_progress(describe: Callable[[], str]) -> None:
     """Update the status line of the running test, if it has one and an update is due."""
     if (progress := _PROGRESS.get()) is not None:
         progress.show(describe)
+
+
+def note_run() -> None:
+    """Count a run of this process, whichever search has made it, and update the status line."""
+    if (progress := _PROGRESS.get()) is not None:
+        if progress.describe_search is not None:
+            progress.show(partial(progress.describe_search, progress.runs))
+        progress.runs += 1
+
+
+@contextmanager
+def showing_turn(describe: Callable[[int], str]) -> Iterator[Callable[[int], None]]:
+    """Show the turn of a search. ``describe`` gets the number of all the test's runs so far.
+
+    Yield a function for the least number of runs that the turn has had. Those of a worker, and
+    those without a machine, do not call :func:`note_run`.
+    """
+    progress = _PROGRESS.get()
+    if progress is None:
+        yield lambda runs: None
+        return
+    earlier = progress.runs
+
+    def count_at_least(runs: int) -> None:
+        progress.runs = max(progress.runs, earlier + runs)
+
+    outer = progress.describe_search
+    progress.describe_search = describe
+    try:
+        progress.show(partial(describe, earlier))
+        yield count_at_least
+    finally:
+        progress.describe_search = outer
 
 
 def describe_processes(text: str) -> None:

@@ -22,7 +22,7 @@ from typing import Any, Never
 from attrs import define, field, frozen
 
 from wavetank.core.output.brief import with_brief
-from wavetank.engine.progress import show_progress
+from wavetank.engine.progress import showing_turn
 from wavetank.invariants.plurals import format_count
 
 BUDGET_BESIDE_CORE = 0.3
@@ -210,8 +210,9 @@ class Engine:
             return None
         if offer.plan is not None:
             record.plans.add(offer.plan)
-        show_progress(partial(self._describe, account.search))
-        played = offer.play()
+        with showing_turn(partial(self._describe, account.search)) as count_at_least:
+            played = offer.play()
+            count_at_least(played.runs)
         account.offer = None
         record.runs += played.runs
         record.work += played.work
@@ -234,8 +235,8 @@ class Engine:
     def _most(self, account: _Account) -> float:
         return account.search.share * self._budget
 
-    def _describe(self, search: Search[Any]) -> str:
-        runs = format_count(self._record.runs, "run")
+    def _describe(self, search: Search[Any], played: int) -> str:
+        runs = format_count(played, "run")
         if self._budget > 0:
             runs += f", {min(self._sampled / self._budget, 1):.0%} of the budget"
         return with_brief(f"{runs}; {search.title}", runs)

@@ -15,7 +15,6 @@ from hypothesis.control import cleanup, current_build_context, currently_in_test
 
 from wavetank.core.variants.convergence import NotConverged
 from wavetank.engine.cpu_limit import check_cpu_limit
-from wavetank.engine.progress import show_progress
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
 from wavetank.stateful.context.drawn_assumptions import draw_assumptions
 from wavetank.stateful.context.generated_starts import start_generator
@@ -132,7 +131,6 @@ def _begin_random_run(machine: ModelMachine[Any]) -> Execution[Any]:
         conditions.enter_context(fresh_runs(test.machine))
         begin_run(test.machine)
     allow_idle_steps(machine)
-    show_progress(partial(_describe_random_runs, test))
 
     sequence = begin_sequence(machine, context.data)
     if test.setup().generates is not None:
@@ -179,7 +177,3 @@ def _draw_assumptions(test: MachineTest, draw: DrawFunction) -> _Start:
             if on_slice != luckiest:
                 return _Start(test.cluster.setup_under(on_slice), on_slice)
     return _Start(setup, luckiest if luckiest.slice else None)
-
-
-def _describe_random_runs(test: MachineTest) -> str:
-    return f"random runs: {test.runs_counted():,}"

@@ -33,7 +33,7 @@ def call(name, line=1, second=0, result=""):
 
 
 def listed(records):
-    lines = describe_calls([("roll", RuleLog(records=records))], {})
+    lines = describe_calls([("roll", RuleLog(records=records), ())], {})
     return [" ".join(each.split()) for each in lines][1:]
 
 

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import Any
+from enum import Enum, auto
+from typing import Any, Self
 
-from attrs import define, field, fields, has
+from attrs import define, evolve, field, fields, has
 
 from wavetank.core.traces.places import Injection, Interruption
 from wavetank.model.apiserver.requests import Response
@@ -32,12 +33,14 @@ class CallRecord:
     - ``values``: all its strings and numbers. They may be credentials, so no report shows them.
     - ``stack``: its site, with the lines of all helpers in between.
     - ``client``, ``function``: the number of the client that made it or 0, and its function.
+    - ``routine``: tells that function's tasks of asyncio apart.
     - ``is_background``: that is a background function.
     - ``is_of_fixture``: a fixture made it, or a fixture's thread.
     - ``contents``: a client's transaction or patch, which takes the place of the arguments.
     - ``endpoint``: the member of etcd that the caller has chosen, or None.
     - ``answered``: if others ran before it had its result, the number of records and the second.
     - ``is_killed``: its client was killed there, and the procedure went on.
+    - ``home``: the file of the procedure or the test. A report names each other file.
     - ``interrupted``: if it only marks an interruption, the call before or after which that fell.
     """
 
@@ -53,12 +56,14 @@ class CallRecord:
     stack: tuple[SourceLine, ...] = ()
     client: int = 0
     function: str = ""
+    routine: str = ""
     is_background: bool = False
     is_of_fixture: bool = False
     contents: str = ""
     endpoint: int | None = None
     answered: tuple[int, float] | None = None
     is_killed: bool = False
+    home: str = ""
     interrupted: CallRecord | None = None
 
     def __str__(self) -> str:
@@ -75,6 +80,43 @@ class CallRecord:
     def client_name(self) -> str:
         """A text such as ``client 1``."""
         return f"client {self.client}" if self.client else "the procedure"
+
+    @property
+    def caller(self) -> str:
+        """A text such as ``client 1 (deposit)``."""
+        return f"{self.client_name} ({self.function})" if self.function else self.client_name
+
+    @property
+    def target(self) -> str:
+        """Its first argument, such as the object of a request, or "" if that is hidden."""
+        call = self.interrupted or self
+        first = next(iter(call.values), None)
+        return first if isinstance(first, str) and first in call.name else ""
+
+    @property
+    def request(self) -> str:
+        """Its name, such as ``api.get(pods/web)``."""
+        return (self.interrupted or self).name
+
+    @property
+    def line(self) -> str:
+        """The user's line that makes it, such as ``line 12`` or ``lock.py:3``."""
+        return self.site[-1].seen_from(self.home)
+
+    @property
+    def first_line(self) -> str:
+        """The user's outermost line that leads to it, or "" if it has none."""
+        return self.site[0].seen_from(self.home) if self.site else ""
+
+    def by_caller_of(self, other: CallRecord) -> Self:
+        """Return it with the client and the lines of another call."""
+        return evolve(
+            self,
+            site=other.site,
+            client=other.client,
+            function=other.function,
+            is_background=other.is_background,
+        )
 
     @property
     def victim(self) -> str:
@@ -97,7 +139,7 @@ class CallRecord:
 
     def method_and_line(self) -> str:
         """Return a text such as ``etcd.put on line 12``."""
-        return f"{method_of(str(self.interrupted or self))} on line {self.site[-1].number}"
+        return f"{method_of(str(self.interrupted or self))} on {self.line}"
 
     def note_arguments(self, values: Sequence[Any], keywords: Mapping[str, object]) -> None:
         """Record the arguments, and which of them a report may show."""
@@ -164,6 +206,60 @@ class CallRecord:
         else:
             self.result = describe_response(result) if is_short else ""
             self.result = self.result or _describe(result)
+
+
+class Topic(Enum):
+    """What a remark is about."""
+
+    LOGGED = auto()
+    LOGGED_WARNING = auto()
+    """A log record of that level, or of a higher one."""
+    TIMEOUT = auto()
+    """A client gives up a request or a watch."""
+    LEASE = auto()
+    LEASE_WITH_KEYS = auto()
+    LEASE_OBJECT = auto()
+    FINISHED_POD = auto()
+    FAILED_POD = auto()
+    """It has failed, or something other than the program has deleted it."""
+
+
+@define(kw_only=True)
+class Remark(CallRecord):
+    """A row among the calls that is no call. ``contents`` is its text.
+
+    - ``subject``: tells it from other remarks on its ``topic``, as the name of a pod does.
+    - ``position``: the number of records before it.
+    """
+
+    topic: Topic
+    subject: str
+    position: int
+
+    @classmethod
+    def at(cls, origin: CallRecord, topic: Topic, text: str, subject: str, position: int) -> Self:
+        """Return one with the time, the client and the lines of a record."""
+        remark = cls(
+            f"{topic.name} {subject}",
+            origin.site,
+            origin.second,
+            origin.steps,
+            result="",
+            contents=text,
+            home=origin.home,
+            topic=topic,
+            subject=subject,
+            position=position,
+        )
+        return remark.by_caller_of(origin)
+
+    def __str__(self) -> str:
+        return self.contents
+
+    @property
+    def is_logged(self) -> bool:
+        """Whether it is a record of the program's log."""
+        return self.topic in (Topic.LOGGED, Topic.LOGGED_WARNING)
 
 
 def _describe(result: object) -> str:

@@ -8,7 +8,7 @@ from attrs import define, field
 
 from wavetank.core.traces.places import InjectionRecord
 from wavetank.model.interface import Action
-from wavetank.stateful.calls.call_records import CallRecord
+from wavetank.stateful.calls.call_records import CallRecord, Remark
 from wavetank.stateful.calls.concurrency.client_log import ClientLog
 from wavetank.stateful.user_code.call_sites import CallSite
 
@@ -27,6 +27,8 @@ class RuleLog:
     - ``last_change``: the last call of a procedure that changed the cluster, and its site.
     - ``faults_left``: the faults that were in place when a procedure failed.
     - ``records``: its calls and its real sleeps. Those of a procedure have their results.
+    - ``remarks``: what has happened between the calls of a procedure.
+    - ``began``, ``first_step``: the clock and the number of the run's actions at its start.
     - ``seconds``: how long it took, or None if it has not returned.
     - ``warnings``: what its code does that a simulation cannot follow, by topic.
     - ``place_list``: the places after the last injection, if ``CallHistory.lists_places``.
@@ -50,6 +52,9 @@ class RuleLog:
     last_change: tuple[str, CallSite] | None = None
     faults_left: tuple[Action, ...] = ()
     records: list[CallRecord] = field(factory=list)
+    remarks: list[Remark] = field(factory=list)
+    began: int = 0
+    first_step: int = 0
     seconds: int | None = None
     warnings: dict[str, str] = field(factory=dict)
     place_list: PlaceList | None = None

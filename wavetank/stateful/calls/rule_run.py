@@ -40,6 +40,7 @@ from wavetank.stateful.calls.foreign_clocks import ForeignClockGuard
 from wavetank.stateful.calls.injector import Injector
 from wavetank.stateful.calls.processes.killed_code import Halting
 from wavetank.stateful.calls.processes.procedure import ProcedureProcess
+from wavetank.stateful.calls.remarks import Remarks
 from wavetank.stateful.calls.rule_errors import RuleErrors
 from wavetank.stateful.calls.rule_log import RuleLog
 from wavetank.stateful.calls.stages import Stage
@@ -127,7 +128,8 @@ class RuleRun:
         self.stopper = Stopper()
         self._unshown_contents: list[tuple[CallRecord, str]] = []
         self._foreign_clocks = ForeignClockGuard(execution.time, self.stop)
-        self.log: RuleLog = RuleLog()
+        self.log: RuleLog = RuleLog(began=self.began, first_step=self._first_step)
+        self.remarks = Remarks(execution, self)
         self.injector: Injector = Injector(execution, self, options, plan)
         self._errors = RuleErrors(execution, rule, self.log)
         self.process: ProcedureProcess | None = None
@@ -172,6 +174,7 @@ class RuleRun:
         patches.enter_context(self._foreign_clocks)
         self.process = process
         process.start_runtime(patches)
+        self.remarks.follow_logging(process.runtime.patches)
         if self._options.restart_after is not None:
             process.runtime.prepare_kills()
 
@@ -556,10 +559,9 @@ class RuleRun:
         """Return the record of a call, once it is its turn. End a rule that never finishes."""
         __tracebackhide__ = True
         if self.clients is None or self.clients.running is None:
-            stack = call_stack(caller, self._code)
-            self._check_progress(name, site_of(stack))
-            record = evolve(self.new_record(str(name), site_of(stack)), stack=stack)
-            self._note_stack(stack, caller)
+            record = self.record_here(str(name), caller)
+            self._check_progress(name, record.site)
+            self._note_stack(record.stack, caller)
             if self.clients is not None and method_of(name) != "concurrently":
                 self.clients.note_procedures_call()
                 self.clients.interrupter.pass_procedures_point(record, When.BEFORE)
@@ -569,10 +571,19 @@ class RuleRun:
         self._loops.note_progress()
         record = self._record_of_task(str(name), caller)
         self._note_stack(record.stack, caller)
+        if self.clients.present.kind is TaskKind.CONNECTION:
+            self.remarks.note_call(self.clients.present, record)
         self.clients.note_call(record, caller)
         self.clients.interrupter.before_call(record)
         record.note_start(self.second, len(self._execution.run.actions))
         return record
+
+    def record_here(self, name: str, caller: FrameType) -> CallRecord:
+        """Return the record of what the procedure or its running task does in this frame."""
+        if self.running_clients is not None:
+            return self._record_of_task(name, caller)
+        stack = call_stack(caller, self._code)
+        return evolve(self.new_record(name, site_of(stack)), stack=stack)
 
     def _record_of_task(self, name: str, caller: FrameType) -> CallRecord:
         assert self.runtime is not None
@@ -586,6 +597,7 @@ class RuleRun:
             stack=origin.stack,
             client=self.clients.present.client,
             function=f"{origin.function}, {thread}" if is_thread else origin.function,
+            routine=origin.routine,
             is_background=task.is_background,
         )
 
@@ -616,7 +628,8 @@ class RuleRun:
         """Return the record of a call that begins now."""
         is_of_fixture = self.stage is Stage.FIXTURES or self._is_in_fixtures_task
         steps = len(self._execution.run.actions)
-        return CallRecord(name, site, self.second, steps, is_of_fixture=is_of_fixture)
+        home = self.log.file or self.file
+        return CallRecord(name, site, self.second, steps, is_of_fixture=is_of_fixture, home=home)
 
     @property
     def _is_in_fixtures_task(self) -> bool:
@@ -684,9 +697,8 @@ class RuleRun:
             if (places := self.injector.place_list) is not None:
                 places.note_failed_call()
             if record.result != NOTHING_TO_CHANGE:
-                line = record.site[0].number
                 reason = record.error or repr(result)
-                self.log.failed_call = f"{record.name} on line {line} returned: {reason}"
+                self.log.failed_call = f"{record.name} on {record.first_line} returned: {reason}"
         return result
 
     # The events of the network.

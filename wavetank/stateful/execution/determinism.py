@@ -117,7 +117,7 @@ class DeterminismCheck:
             if call.is_interruption:
                 continue
             name = method_of(call.name) if has_clients else call.name
-            text = f"{name} on line {call.site[-1].number}" if call.site else name
+            text = f"{name} on {call.line}" if call.site else name
             if found := self._compare_call(history, number, text):
                 return found
             history = hash((history, bool(call.error)))

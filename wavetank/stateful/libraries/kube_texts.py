@@ -18,6 +18,7 @@ from wavetank.model.apiserver.rbac import AccessAttributes
 from wavetank.model.apiserver.watching import WatchEvent
 from wavetank.model.identity_cache import memoize_recent_calls
 from wavetank.stateful.calls.concurrency.call_texts import MAX_LISTED
+from wavetank.stateful.calls.status_texts import describe_state
 
 MAX_VALUE_LENGTH = 120
 
@@ -28,6 +29,12 @@ _SHOWN_FIELDS = {
 """What clients keep in the kinds that they use for locks."""
 
 _SHOWN_METADATA = ("metadata.labels", "metadata.annotations", "metadata.finalizers")
+
+_ADDED_KEYS = (
+    *(LAST_APPLIED_ANNOTATION, "pod-template-hash", "controller-revision-hash"),
+    *("controller-uid", "batch.kubernetes.io/controller-uid", "batch.kubernetes.io/job-name"),
+)
+"""The labels and annotations that Kubernetes adds, and that say nothing about a client."""
 
 _SHOWN_PARAMETERS = ("labelSelector", "fieldSelector", "resourceVersion")
 
@@ -114,10 +121,14 @@ def _shown_fields(data: dict[str, Any]) -> Iterator[str]:
     group = str(data.get("apiVersion")).rpartition("/")[0]
     is_custom = "." in group and not group.endswith(".k8s.io")
     usual = ("spec", "status") if is_custom else ("spec.replicas",)
+    if _field(data, "metadata.deletionTimestamp"):
+        yield "terminating"
+    if not is_custom and isinstance(data.get("status"), dict):
+        yield from describe_state(kind, data)
     for path in (*_SHOWN_FIELDS.get(kind, usual), *_SHOWN_METADATA):
         value = _field(data, path)
         if isinstance(value, dict):
-            value = {key: each for key, each in value.items() if key != LAST_APPLIED_ANNOTATION}
+            value = {key: each for key, each in value.items() if key not in _ADDED_KEYS}
         if value not in (None, {}, []):
             text = json.dumps(value, ensure_ascii=False)
             yield f"{path.rpartition('.')[2]}={_shortened(text, MAX_VALUE_LENGTH)}"

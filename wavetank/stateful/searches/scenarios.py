@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 from attrs import evolve
 from hypothesis import settings
 
-from wavetank.engine.progress import show_progress
+from wavetank.engine.progress import note_run
 from wavetank.engine.turns import Played, Search
 from wavetank.invariants.invariant import Kind
 from wavetank.stateful.calls.failure_kinds import InvalidScript
@@ -75,9 +75,8 @@ def _has_scenarios(test: MachineTest) -> bool:
 
 def _fails(test: MachineTest, outcome: ScenarioOutcome) -> bool:
     """Count a scenario, and return whether it violates a built-in invariant or the user's."""
-    counts = test.totals.counts
-    counts.add_scenario(outcome.run)
-    show_progress(lambda: f"scenarios: {counts.scenarios:,}")
+    test.totals.counts.add_scenario(outcome.run)
+    note_run()
     if outcome.run.findings or not test.definitions.invariants:
         return bool(outcome.run.findings)
     start = start_generator(test).start_of(outcome)

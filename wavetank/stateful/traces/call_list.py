@@ -5,19 +5,22 @@ from __future__ import annotations
 import re
 from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from itertools import pairwise
+from operator import attrgetter
 from pathlib import Path
+from typing import NamedTuple
 
 from attrs import evolve
 
 from wavetank.core.output.brief import detail, with_brief
+from wavetank.core.secrets.passwords import replace_passwords
+from wavetank.core.secrets.secret_annotations import REDACTED
 from wavetank.core.secrets.secret_texts import hide_in_message
 from wavetank.core.traces.places import Injection, Interruption, When
 from wavetank.invariants.plurals import format_count
 from wavetank.report.step_text import omit_rows, truncate_line
-from wavetank.stateful.calls.call_records import NOT_RETURNED, CallRecord
+from wavetank.stateful.calls.call_records import NOT_RETURNED, CallRecord, Remark, Topic
 from wavetank.stateful.calls.rule_log import RuleLog
 from wavetank.stateful.hypothesis_api.draws import describe_arguments
-from wavetank.stateful.traces.races import name_of_client
 from wavetank.stateful.user_code.call_sites import is_wait, method_of
 
 MAX_LOOP_LENGTH = 20
@@ -39,38 +42,126 @@ UNFOLDED_LAST_CALLS = 3
 """A brief list shows the calls just before the failure, even if they belong to a loop."""
 
 MAX_UNFOLDED_CLIENT_CALLS = 22
-MAX_BRIEF_CLIENT_CALLS = 30
+MAX_BRIEF_CLIENT_ROWS = 26
 """The order of a race is its explanation, so a brief list keeps more of it."""
+
+MAX_BRIEF_LOG_RECORDS = 6
+MAX_BRIEF_EVENTS = 3
+MAX_LOG_TEXT_LENGTH = 300
 
 LAST_CLIENT_CALLS = 6
 
 MAX_CLIENT_LINE_LENGTH = 500
 KEPT_LINE_END = 150
 
+_ADDRESS = re.compile(r" at 0x[0-9a-fA-F]+(?=[>;, ])")
+
+_OF_CLUSTER, _CALL, _OF_CLIENT = range(3)
+"""At one moment, the cluster changes, then a call has its result, and then its client reacts."""
+
 Row = CallRecord | str
 
 
+class _Entry(NamedTuple):
+    """A call or a remark. Its ``moment`` is its position among the records, second and rank."""
+
+    moment: tuple[float, float, int]
+    record: CallRecord
+
+
 def describe_calls(
-    procedures: Sequence[tuple[str, RuleLog]], arguments: Mapping[str, Mapping[str, object]]
+    procedures: Sequence[tuple[str, RuleLog, Sequence[Remark]]],
+    arguments: Mapping[str, Mapping[str, object]],
 ) -> Iterator[str]:
     """Yield the lines for these calls of procedures, which had the ``arguments`` by name."""
-    for name, log in procedures:
-        calls = log.records if log.clients is None else _in_order_of_effect(log.records)
+    for name, log, remarks in procedures:
+        if log.clients is None:
+            calls = [_Entry((n, e.second, _CALL), e) for n, e in enumerate(log.records)]
+        else:
+            calls = _in_order_of_effect(log.records)
         if not calls:
             continue
         if log.clients is not None and arguments.get(name):
             name += f"({describe_arguments(arguments[name])})"
-        file = log.file or log.records[0].site[0].file
+        file = log.records[0].home or log.records[0].site[0].file
         title = hide_in_message(f"{name} in {Path(file).name}")
-        rows = _brief_rows(calls) if log.clients is None else _brief_rows_of_race(calls)
-        brief = _format_rows(rows, calls, file)
+        everything = _in_order([*calls, *map(_entry_of, remarks)])
+        brief = _format_rows(_brief_list(calls, remarks, log), everything, file)
         yield with_brief(title, title, *brief)
-        yield from map(detail, _format_rows(_shorten(list(_fold_loops(calls))), calls, file))
+        full = _shorten(
+            list(_fold_loops(everything)),
+            kept=[_entry_of(each).record for each in _brief_remarks(remarks)],
+        )
+        yield from map(detail, _format_rows(full, everything, file))
         if log.seconds is not None:
             yield f"{log.seconds:>5} s  it returns"
 
 
-def _in_order_of_effect(records: Sequence[CallRecord]) -> list[CallRecord]:
+def _in_order(entries: Iterable[_Entry]) -> list[CallRecord]:
+    return [each.record for each in sorted(entries, key=attrgetter("moment"))]
+
+
+def _entry_of(remark: Remark) -> _Entry:
+    rank = _OF_CLIENT if remark.site else _OF_CLUSTER
+    if remark.is_logged:
+        remark = evolve(remark, contents=_safe_log_text(remark.contents))
+    return _Entry((remark.position - 0.5, remark.second, rank), remark)
+
+
+def _safe_log_text(text: str) -> str:
+    """Return one line, without passwords and without the addresses that differ in each process."""
+    text = replace_passwords(hide_in_message(text), lambda password: REDACTED)
+    text = " ".join(_ADDRESS.sub("", text).split())
+    return _shorten_middle(text, MAX_LOG_TEXT_LENGTH)
+
+
+def _brief_list(calls: Sequence[_Entry], remarks: Sequence[Remark], log: RuleLog) -> list[Row]:
+    """Choose the calls and the remarks apart, so that a verbose log displaces no call."""
+    records = _in_order(calls)
+    shown = _brief_remarks(remarks)
+    rows = _brief_rows(records) if log.clients is None else _brief_rows_of_race(records, len(shown))
+    moments = sorted(each.moment for each in calls)
+    positions = {id(each): position for position, each in enumerate(records)}
+    waiting = sorted(map(_entry_of, shown), key=attrgetter("moment"))
+    merged: list[Row] = []
+    position = -1
+    for row in rows:  # a text stands for the calls after the previous row
+        position = positions.get(id(row), min(position + 1, len(records) - 1))
+        while waiting and waiting[0].moment < moments[position]:
+            merged.append(waiting.pop(0).record)
+        merged.append(row)
+    merged += (each.record for each in waiting)
+    if omitted := sum(e.is_logged for e in remarks) - sum(e.is_logged for e in shown):
+        merged.append(f"{format_count(omitted, 'log record')} omitted")
+    return merged
+
+
+def _brief_remarks(remarks: Sequence[Remark]) -> list[Remark]:
+    """Keep the last of each kind, and then the first, with warnings before other log records."""
+    events = [each for each in remarks if not each.is_logged]
+    logged = [each for each in remarks if each.is_logged]
+    warnings = [each for each in logged if each.topic is Topic.LOGGED_WARNING]
+    records = _most_telling(logged, MAX_BRIEF_LOG_RECORDS, warnings)
+    return _most_telling(events, MAX_BRIEF_EVENTS) + records
+
+
+def _most_telling(
+    remarks: Sequence[Remark], limit: int, preferred: Sequence[Remark] = ()
+) -> list[Remark]:
+    if len(remarks) <= limit:
+        return list(remarks)
+    chosen: dict[int, Remark] = {}
+    for group in (preferred, remarks):
+        for in_order in (group[::-1], group):
+            distinct: dict[Hashable, Remark] = {}
+            for each in in_order:
+                distinct.setdefault((each.client, each.name), each)
+            chosen.update((id(each), each) for each in distinct.values())
+    kept = list(chosen)[:limit]
+    return [each for each in remarks if id(each) in kept]
+
+
+def _in_order_of_effect(records: Sequence[CallRecord]) -> list[_Entry]:
     """Move each call that has waited to its result. The clients stand for ``concurrently``."""
     calls: list[tuple[float, CallRecord]] = []
     for position, call in enumerate(records):
@@ -83,12 +174,12 @@ def _in_order_of_effect(records: Sequence[CallRecord]) -> list[CallRecord]:
             calls.append((position, call))
         elif call.injected:
             calls.append((position, evolve(call, result="")))
-    return [call for _, call in sorted(calls, key=lambda each: (each[0], each[1].second))]
+    return [_Entry((position, call.second, _CALL), call) for position, call in calls]
 
 
-def _brief_rows_of_race(calls: Sequence[CallRecord]) -> Iterator[Row]:
+def _brief_rows_of_race(calls: Sequence[CallRecord], remarks: int) -> Iterator[Row]:
     """Keep the first calls of each line and result, what surrounds an injection, and the end."""
-    if len(calls) <= MAX_UNFOLDED_CLIENT_CALLS:
+    if len(calls) <= MAX_UNFOLDED_CLIENT_CALLS and len(calls) + remarks <= MAX_BRIEF_CLIENT_ROWS:
         return iter(calls)
     marks = [index for index, each in enumerate(calls) if each.injected]
     kept = {index + offset for index in marks for offset in (-1, 0, 1)}
@@ -98,10 +189,16 @@ def _brief_rows_of_race(calls: Sequence[CallRecord]) -> Iterator[Row]:
     for index, call in enumerate(calls):
         key = call.client, call.stack, re.sub(r"\d+", "", call.result)
         is_routine = call.is_background and is_wait(call.name)
-        if key not in seen and not is_routine and len(kept) < MAX_BRIEF_CLIENT_CALLS:
+        is_new = key not in seen and not is_routine
+        if is_new and _count_rows(kept | {index}) + remarks <= MAX_BRIEF_CLIENT_ROWS:
             kept.add(index)
         seen.add(key)
     return omit_rows(calls, set(range(len(calls))) - kept)
+
+
+def _count_rows(kept: set[int]) -> int:
+    """Count them, with a row for each gap."""
+    return len(kept) + sum(each - 1 not in kept for each in kept if each)
 
 
 def _format_rows(rows: Iterable[Row], calls: Sequence[CallRecord], file: str) -> Iterator[str]:
@@ -115,11 +212,11 @@ def _format_rows(rows: Iterable[Row], calls: Sequence[CallRecord], file: str) ->
             yield from (_shorten_middle(text) if is_kept else truncate_line(text)).split("\n")
 
 
-def _shorten_middle(line: str) -> str:
+def _shorten_middle(line: str, length: int = MAX_CLIENT_LINE_LENGTH) -> str:
     """Keep a client's result, however long its request is."""
-    if len(line) <= MAX_CLIENT_LINE_LENGTH:
+    if len(line) <= length:
         return line
-    return f"{line[: MAX_CLIENT_LINE_LENGTH - KEPT_LINE_END - 1]}…{line[-KEPT_LINE_END:]}"
+    return f"{line[: length - KEPT_LINE_END - 1]}…{line[-KEPT_LINE_END:]}"
 
 
 def _position(call: CallRecord, file: str) -> str:
@@ -127,8 +224,10 @@ def _position(call: CallRecord, file: str) -> str:
         str(each.number) if each.file == file else f"{Path(each.file).name}:{each.number}"
         for each in call.site
     )
-    client = f"{name_of_client(call)}, " if call.client or call.is_background else ""
-    return f"{client}line {' > '.join(lines)}" if call.site else ""
+    client = f"{call.caller}, " if call.client or call.is_background else ""
+    if not call.site:
+        return ""
+    return f"{client}{'line ' if call.site[0].file == file else ''}{' > '.join(lines)}"
 
 
 def _format(call: CallRecord, file: str, width: int) -> Iterator[str]:
@@ -159,6 +258,8 @@ def _loop_key(call: CallRecord) -> Hashable:
     """Iterations may differ in the length of a wait, and in a result such as a revision."""
     if call.injected:
         return id(call)
+    if isinstance(call, Remark):
+        return call.client, call.name
     return call.client, call.site, is_wait(call.name) or str(call), call.endpoint, bool(call.error)
 
 

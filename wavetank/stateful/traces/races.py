@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from wavetank.core.secrets.secret_texts import hide_in_message
 from wavetank.core.traces.places import (
     ABSENCE_EVENTS,
     MAX_DELAY_SECONDS,
@@ -13,10 +12,15 @@ from wavetank.core.traces.places import (
     When,
     format_seconds,
 )
-from wavetank.report.step_text import truncate_line
-from wavetank.stateful.calls.call_records import CallRecord
+from wavetank.stateful.calls.call_records import NOT_RETURNED, CallRecord, Remark
 from wavetank.stateful.calls.concurrency.client_log import Absence
 from wavetank.stateful.calls.rule_log import RuleLog
+from wavetank.stateful.traces.deciders import (
+    explain_by_remarks,
+    explain_overlap,
+    hide_and_shorten,
+    is_request,
+)
 
 _FENCING = (
     "a paused client cannot know that its lease has ended; fence its writes, so that they succeed "
@@ -25,21 +29,19 @@ _FENCING = (
 
 _PAUSE_OPTION = "if no client is ever that slow, give concurrently a lower pause=, or pause=0"
 
-_CUT_OFF = (
-    "a client that is cut off goes on running; its calls time out, and its watches get no events"
-)
+_CUT_OFF = "a client that is cut off goes on running, but gets no reply and no event"
 
 _LONG_LOOP = "if that is only a long wait, give the procedure a time limit with within="
 
 _SHORT_PAUSE = "any client can be that slow, so a lower pause= would only hide the race"
 
 
-def explain_race(log: RuleLog) -> Iterator[str]:
+def explain_race(log: RuleLog, remarks: Sequence[Remark]) -> Iterator[str]:
     """Yield the lines for a procedure that has had clients."""
-    return (truncate_line(hide_in_message(each)) for each in _explain(log))
+    return map(hide_and_shorten, _explain(log, remarks))
 
 
-def _explain(log: RuleLog) -> Iterator[str]:
+def _explain(log: RuleLog, remarks: Sequence[Remark]) -> Iterator[str]:
     assert log.clients is not None
     for call in log.clients.stuck:
         yield f"{name_of_client(call)} never leaves its loop with {call.method_and_line()}"
@@ -54,32 +56,46 @@ def _explain(log: RuleLog) -> Iterator[str]:
             clause += mark.injected[0].describe_length()
             event = mark.injected[0].describe_event(name_of_client(mark))
             yield f"{event} {_describe_moment(mark, log.records[:position])}{clause}"
+    others = (each for each in log.injected if each.interruption not in SCHEDULE_EVENTS)
+    yield from (each.text for each in others)
+    if all(each.interruption is Interruption.TURN for each in log.injected):
+        yield from explain_overlap(log)
+    yield from explain_by_remarks(log, remarks)
     if log.clients.cut_offs:
-        yield _CUT_OFF
+        yield from _explain_cut_off(log, log.clients.cut_offs[0])
     if any(each.leases for each in log.clients.pauses):
         yield _FENCING
     if pauses_seconds := [each.length for each in log.clients.pauses]:
         yield _PAUSE_OPTION if max(pauses_seconds) > MAX_DELAY_SECONDS else _SHORT_PAUSE
-    others = (each for each in log.injected if each.interruption not in SCHEDULE_EVENTS)
-    yield from (each.text for each in others)
-    if all(each.interruption is Interruption.TURN for each in log.injected):
-        yield "it needs no interruption: each client runs until it waits or returns"
     if log.clients.stuck:
         yield _LONG_LOOP
 
 
 def name_of_client(call: CallRecord) -> str:
     """Return a text such as ``client 1 (deposit)``."""
-    return f"{call.client_name} ({call.function})" if call.function else call.client_name
+    return call.caller
+
+
+def _explain_cut_off(log: RuleLog, cut_off: Absence) -> Iterator[str]:
+    """A request that no timeout ends is the usual defect."""
+    for call in log.records:
+        is_waiting = call.result == NOT_RETURNED and not call.is_interruption
+        if is_waiting and call.client == cut_off.client and is_request(call):
+            since = f"since {format_seconds(call.second)} s, and no timeout has ended that"
+            yield f"{call.caller} has waited for {call.request} on {call.line} {since}"
+            break
+    yield _CUT_OFF
 
 
 def _describe_moment(mark: CallRecord, earlier: Sequence[CallRecord]) -> str:
     """An interruption before a call has left the client between two of them."""
     if mark.injected[0].place.when is When.AFTER:
         return f"{mark.injected[0].describe_moment()} {mark.method_and_line()}"
-    own = (e for e in reversed(earlier) if (e.client, e.function) == (mark.client, mark.function))
+    own = (e for e in reversed(earlier) if (e.caller, e.routine) == (mark.caller, mark.routine))
     if (previous := next((each for each in own if not each.is_interruption), None)) is None:
         return f"before {mark.method_and_line()}"
+    if previous.method_and_line() == mark.method_and_line():
+        return f"between {previous.request} and {mark.request} on {mark.line}"
     return f"between {previous.method_and_line()} and {mark.method_and_line()}"
 
 
@@ -90,5 +106,5 @@ def _outlasted(absence: Absence) -> str:
     timeouts = [each for each in waits if each.result] or waits  # a sleep has no result
     if not timeouts:
         return f"any timeout below {format_seconds(absence.length)} s"
-    texts = (f"{e} of client {e.client} on line {e.site[-1].number}" for e in timeouts[:2])
+    texts = (f"{e} of client {e.client} on {e.line}" for e in timeouts[:2])
     return " and ".join(texts)

@@ -53,6 +53,10 @@ class SourceLine(NamedTuple):
         """Return a text such as ``test_lock.py:12``."""
         return f"{Path(self.file).name}:{self.number}"
 
+    def seen_from(self, home: str) -> str:
+        """Return ``line 12`` in a report about its own file, or else its position."""
+        return f"line {self.number}" if self.file == home else self.position()
+
 
 type CallSite = tuple[SourceLine, ...]
 """The line of the rule, and then that of the helper which makes the call, if one does."""

@@ -5,12 +5,15 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Sequence
 from functools import lru_cache
-from types import FrameType
+from inspect import CO_VARARGS, CO_VARKEYWORDS
+from types import CodeType, FrameType
 from typing import NamedTuple
 
 from wavetank.stateful.user_code.call_sites import SourceLine, is_users_file
 
 _CALLBACK_RUNNER = asyncio.Handle._run.__code__
+
+_LAMBDA = "lambda"
 
 _interned_line = lru_cache(4096)(SourceLine)
 """Each request of a poll passes the same dozens of lines, and its record keeps them."""
@@ -19,12 +22,15 @@ _interned_line = lru_cache(4096)(SourceLine)
 class Origin(NamedTuple):
     """The user's ``lines``, outermost first, and the name of the outermost ``function``.
 
-    ``stack`` also has the lines of libraries, which tell their calls apart.
+    ``stack`` also has the lines of libraries, which tell their calls apart. A task of asyncio has
+    the ``function`` that has created it, if that ``is_named`` by the user, and its own ``routine``.
     """
 
     lines: tuple[SourceLine, ...]
     stack: tuple[SourceLine, ...]
     function: str
+    routine: str = ""
+    is_named: bool = False
 
 
 def origin_of(frames: Sequence[FrameType], inherited: Origin) -> Origin:
@@ -37,7 +43,10 @@ def origin_of(frames: Sequence[FrameType], inherited: Origin) -> Origin:
     coroutine = next((n for n, e in enumerate(frames) if e.f_code is _CALLBACK_RUNNER), 0)
     if inherited.function and not users_frames(frames[coroutine:]):
         return inherited._replace(stack=stack)
-    return Origin(_source_lines(own) or inherited.lines, stack, _function_name(own or frames))
+    routine = _function_name(own or frames)
+    function = inherited.function if coroutine and inherited.is_named else routine
+    is_named = bool(own) and function != _LAMBDA
+    return Origin(_source_lines(own) or inherited.lines, stack, function, routine, is_named)
 
 
 def users_frames(frames: Sequence[FrameType]) -> list[FrameType]:
@@ -46,9 +55,15 @@ def users_frames(frames: Sequence[FrameType]) -> list[FrameType]:
 
 
 def _function_name(frames: Sequence[FrameType]) -> str:
-    """Return the name of the outermost function that has one."""
-    names = (each.f_code.co_name for each in frames)
-    return next((each for each in names if each != "<lambda>"), "lambda")
+    """Return the name of the outermost function that has one, and is no decorator's wrapper."""
+    named = [each.f_code for each in frames if not each.f_code.co_name.startswith("<")]
+    unwrapped = (each for each in named if not _is_wrapper(each))
+    return next(unwrapped, named[0]).co_name if named else _LAMBDA
+
+
+def _is_wrapper(code: CodeType) -> bool:
+    """It is a closure that takes ``*args`` and ``**kwargs``."""
+    return bool(code.co_freevars and code.co_flags & CO_VARARGS and code.co_flags & CO_VARKEYWORDS)
 
 
 def _source_lines(frames: Sequence[FrameType]) -> tuple[SourceLine, ...]:

@@ -284,7 +284,11 @@ class Runtime(ExitStack):
         self.note_work(WAIT_COST)
         seconds = inf if timeout is None else timeout
         with self._rule_run.halting:
-            return self._rule_run.scheduler.block(is_ready, seconds, reads_model=reads_model)
+            scheduler = self._rule_run.scheduler
+            is_met = scheduler.block(is_ready, seconds, reads_model=reads_model)
+            if not is_met and seconds > 0 and scheduler.present.kind is not TaskKind.CONNECTION:
+                self._rule_run.remarks.note_timeout(scheduler.present.client)
+            return is_met
 
     def _require_simulated_caller(self) -> None:
         __tracebackhide__ = True
@@ -361,6 +365,10 @@ class Runtime(ExitStack):
         task.act_for(scheduler.present, self.origin(caller))
         task.serves_fixture |= self.is_in_fixtures_coroutine
         return task
+
+    def note_close(self, task: Task) -> None:
+        """Record that a client closes the connection which this task is serving."""
+        self._rule_run.remarks.note_close(task)
 
     # The event loop that a test function shares with its fixtures.
 

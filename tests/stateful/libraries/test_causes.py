@@ -1,0 +1,218 @@
+"""The report of a client names what has decided its failure."""
+
+import asyncio
+import logging
+import time
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import nullcontext
+from functools import wraps
+
+import pytest
+from kubernetes import client
+
+from tests.stateful.apps import run_test
+from tests.stateful.concurrency.machines import Kube, brief, failure_of, machine_of
+from tests.stateful.libraries.counter import add_one
+from wavetank import Behaviour, KubeConfig
+from wavetank.core.output.status_line import showing_test_progress
+from wavetank.core.traces.trace_file import dump_trace
+from wavetank.report.terminal import format_brief_counterexample
+from wavetank.stateful.calls.status_texts import describe_state
+
+pytestmark = pytest.mark.slow
+
+log = logging.getLogger("launcher")
+
+POD = {"restartPolicy": "Never", "containers": [{"name": "main", "image": "etl:1"}]}
+
+
+class Empty(Kube):
+    config = KubeConfig(objects=())
+    faults = {}
+
+
+class Failing(Empty):
+    behaviours = {"etl:1": Behaviour(ends_after=10, exit_code=3)}
+
+
+def connect(machine):
+    return client.ApiClient(client.Configuration(host=machine.api_url))
+
+
+def rows(trace):
+    return [" ".join(each.split()) for each in brief(trace, "Calls").splitlines()[1:]]
+
+
+@pytest.mark.parametrize("renews", [False, True])
+def test_a_lease_that_has_ended_is_named_with_its_keys(renews):
+    def go(self):
+        etcd = self.etcd_client()
+        lease = etcd.lease_grant(30).id
+        with ThreadPoolExecutor() as pool:
+            pool.submit(etcd.put, "members/a", "up", lease=lease).result()
+        time.sleep(5)
+        if renews:
+            etcd.lease_keep_alive(lease)
+        time.sleep(40)
+        assert etcd.get("members/a").kvs
+
+    trace = failure_of(go)
+    second = 35 if renews else 30
+    event = "lease 101 (TTL 30 s) expires, which deletes members/a"
+    renewal = "last renewed at 5 s" if renews else "never renewed"
+    assert brief(trace, "Cause") == f"at {second} s, {event}; it was {renewal}"
+    assert rows(trace)[-2] == f"{second} s {event}"
+
+
+def test_a_lease_that_is_revoked_does_not_expire():
+    def go(self):
+        etcd = self.etcd_client()
+        lease = etcd.lease_grant(30).id
+        etcd.put("members/a", "up", lease=lease)
+        etcd.lease_revoke(lease)
+        time.sleep(40)
+        assert etcd.get("members/a").kvs
+
+    assert "expires" not in "\n".join(format_brief_counterexample(failure_of(go)))
+
+
+def test_a_lease_object_that_is_not_renewed_is_named():
+    def go(self):
+        spec = {"holderIdentity": "a", "leaseDurationSeconds": 8}
+        api = client.CoordinationV1Api(connect(self))
+        api.create_namespaced_lease("default", {"metadata": {"name": "leader"}, "spec": spec})
+        time.sleep(20)
+        raise AssertionError("no leader")
+
+    cause = brief(failure_of(go, Empty), "Cause")
+    assert cause.startswith("at 8 s, Lease default/leader (8 s) expires, since its holder a")
+
+
+def test_the_pods_and_the_counts_of_a_job_are_named():
+    def go(self):
+        api = client.BatchV1Api(connect(self))
+        spec = {"backoffLimit": 0, "template": {"spec": POD}}
+        api.create_namespaced_job("default", {"metadata": {"name": "etl"}, "spec": spec})
+        time.sleep(30)
+        assert api.read_namespaced_job("etl", "default").status.succeeded
+
+    trace = failure_of(go, Failing)
+    assert brief(trace, "Cause") == "at 10 s, pod etl-1 ends: phase=Failed, exitCode=3"
+    assert "active=0, succeeded=0, failed=1, Failed (BackoffLimitExceeded)" in rows(trace)[-1]
+
+
+def test_a_pod_that_the_client_deletes_is_no_cause_but_its_last_call_is():
+    def go(self):
+        api = client.CoreV1Api(connect(self))
+
+        def launch():
+            api.create_namespaced_pod("default", {"metadata": {"name": "old"}, "spec": POD})
+            api.delete_namespaced_pod("old", "default")
+            spec = POD | {"nodeSelector": {"gpu": "yes"}}
+            api.create_namespaced_pod("default", {"metadata": {"name": "new"}, "spec": spec})
+            time.sleep(60)
+            assert api.read_namespaced_pod("new", "default").status.phase != "Pending"
+
+        self.concurrently(launch)
+
+    cause = brief(failure_of(go, Empty), "Cause")
+    assert cause.startswith("the last call of client 1 (launch) is api.get(pods/new) on line ")
+    assert "phase=Pending, Unschedulable (0/3 nodes are available" in cause
+
+
+def test_a_race_without_an_interruption_names_the_writes_their_file_and_the_users_functions():
+    def decorated(function):
+        @wraps(function)
+        def wrapper(*arguments, **options):
+            return function(*arguments, **options)
+
+        return wrapper
+
+    def go(self):
+        api = client.CoreV1Api(connect(self))
+        hits = {"metadata": {"name": "hits"}, "data": {"n": "0"}}
+        api.create_namespaced_config_map("default", hits)
+
+        @decorated
+        def first():
+            add_one(api)
+
+        async def guard():
+            add_one(api)
+
+        async def second():
+            await asyncio.create_task(guard())
+
+        self.concurrently(first, second)
+        assert api.read_namespaced_config_map("hits", "default").data["n"] == "2"
+
+    assert brief(failure_of(go, Empty), "Cause") == (
+        "client 1 (first) writes configmaps/hits while client 2 (second) is between "
+        "api.get on counter.py:7 and api.patch on counter.py:9"
+    )
+
+
+def test_a_verbose_log_keeps_its_warning_and_displaces_no_call(caplog):
+    def go(self):
+        api = client.CoreV1Api(connect(self))
+
+        def poll():
+            for number in range(40):
+                api.list_namespaced_config_map("default")
+                log.info("poll %d of %r", number, object())
+                if number == 17:
+                    log.error("cannot parse", exc_info=KeyError("phase"))
+                time.sleep(1)
+            raise AssertionError("no answer")
+
+        self.concurrently(poll)
+
+    caplog.set_level(logging.INFO, "launcher")
+    trace = failure_of(go, Empty)
+    listed = rows(trace)
+    (error,) = (each for each in listed if "ERROR" in each)
+    assert error.startswith("17 s client 1 (poll), line ")
+    assert error.endswith("ERROR launcher: cannot parse (KeyError: 'phase')")
+    assert any(each.endswith("INFO launcher: poll 39 of <object object>") for each in listed)
+    assert listed[-1] == "... 38 log records omitted"
+    seconds = [float(each.split()[0]) for each in listed if not each.startswith("...")]
+    assert seconds == sorted(seconds)
+    assert len(format_brief_counterexample(trace)) < 37
+
+
+def test_a_log_record_hides_secrets_and_passwords():
+    def go(self):
+        secret = {"metadata": {"name": "db"}, "stringData": {"key": "Vq8zLmN4pRt7"}}
+        client.CoreV1Api(connect(self)).create_namespaced_secret("default", secret)
+        log.warning("%s has %s", "x" * 130, secret["stringData"]["key"] * 20)
+        log.warning("connecting to postgres://app:%s@db", "Kp3" + "wYx9sTr2")
+        raise AssertionError("no database")
+
+    trace = failure_of(go, Empty)
+    assert rows(trace)[-1].endswith("connecting to postgres://app:redacted@db")
+    saved = dump_trace(trace)
+    assert not any(each in saved for each in ("Vq8z", "pRt7", "Kp3wYx9sTr2"))
+
+
+@pytest.mark.parametrize(
+    "status", [5, {"conditions": 1}, {"containerStatuses": [{"state": []}, 2]}]
+)
+def test_a_malformed_status_has_no_text(status):
+    assert not list(describe_state("Pod", {"status": status}))
+
+
+def test_the_progress_counts_every_run(monkeypatch):
+    monkeypatch.setattr("wavetank.engine.progress.SECONDS_BEFORE_PROGRESS", 0)
+    monkeypatch.setattr("wavetank.engine.progress.REFRESH_SECONDS", 0)
+    monkeypatch.setattr("wavetank.engine.progress.MAX_TIME_SHARE", float("inf"))
+    shown = []
+    counts = []
+
+    def go(self):
+        counts.append(int(shown[-1].split()[0].replace(",", "")))
+        self.concurrently(lambda: self.value("a"), lambda: self.etcd_client().put("a", "1"))
+
+    with showing_test_progress(lambda: nullcontext(shown.append)):
+        run_test(machine_of(go))
+    assert len(counts) > 10
+    assert counts[:-1] == list(range(len(counts) - 1))  # the last run only repeats the first
