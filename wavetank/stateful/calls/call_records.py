@@ -216,6 +216,8 @@ class Topic(Enum):
     """A log record of that level, or of a higher one."""
     TIMEOUT = auto()
     """A client gives up a request or a watch."""
+    WATCH_TIMEOUT = auto()
+    """The ``timeoutSeconds`` that a client has asked for end its watch. A call shows that too."""
     LEASE = auto()
     LEASE_WITH_KEYS = auto()
     LEASE_OBJECT = auto()

@@ -79,7 +79,7 @@ class Remarks:
 
         It gives up if it has just waited until a deadline, and has got nothing from the server.
         """
-        calls = self._calls_of_connections.pop(connection, None)
+        calls = self._calls_of_connections.get(connection)
         if calls is None or not self._is_program_running:
             return
         first, last = calls
@@ -91,6 +91,13 @@ class Remarks:
                 after += f", the last {format_seconds(silence)} s without data"
             origin = self._rule_run.new_record("close", ()).by_caller_of(first)
             self._add(Topic.TIMEOUT, f"gives up {first.request} {after}", origin, first.request)
+
+    def note_watch_timeout(self, seconds: float) -> None:
+        """Record that the present call ends a watch, after the time that its client has set."""
+        first, _ = self._calls_of_connections[self._rule_run.scheduler.present]
+        origin = self._rule_run.new_record("end", ()).by_caller_of(first)
+        text = f"reaches timeoutSeconds={format_seconds(seconds)} in {first.request}"
+        self._add(Topic.WATCH_TIMEOUT, text, origin, first.request)
 
     # etcd's leases.
 

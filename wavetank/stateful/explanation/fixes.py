@@ -25,7 +25,7 @@ from wavetank.core.files.input_warnings import listen_for_warnings
 from wavetank.core.runs.run import Run
 from wavetank.core.runs.step_cache import StepCache
 from wavetank.core.settings.fix_limit import fix_seconds_given
-from wavetank.core.traces.places import LOSS_EVENTS, SCHEDULE_EVENTS, Interruption
+from wavetank.core.traces.places import FAILURE_EVENTS, SCHEDULE_EVENTS, Interruption
 from wavetank.core.variants.convergence import NotConverged
 from wavetank.core.variants.restrictions import cluster_config
 from wavetank.engine.fixes.search import FIX_TITLE, not_tried, search_for_fix
@@ -61,7 +61,7 @@ from wavetank.stateful.traces.machine_traces import add_section, repeat_failure_
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine
 
-_OF_CLIENTS = (Interruption.KILL, Interruption.LATE_WRITE, *LOSS_EVENTS, *SCHEDULE_EVENTS)
+_OF_CLIENTS = (Interruption.KILL, Interruption.LATE_WRITE, *FAILURE_EVENTS, *SCHEDULE_EVENTS)
 """What a client's code must cope with, whatever the manifests say."""
 
 

@@ -74,7 +74,8 @@ def describe_calls(
     arguments: Mapping[str, Mapping[str, object]],
 ) -> Iterator[str]:
     """Yield the lines for these calls of procedures, which had the ``arguments`` by name."""
-    for name, log, remarks in procedures:
+    for name, log, all_remarks in procedures:
+        remarks = [each for each in all_remarks if each.topic is not Topic.WATCH_TIMEOUT]
         if log.clients is None:
             calls = [_Entry((n, e.second, _CALL), e) for n, e in enumerate(log.records)]
         else:

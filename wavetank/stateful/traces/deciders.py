@@ -36,6 +36,8 @@ def _may_decide(remark: Remark, log: RuleLog) -> bool:
             return not any(remark.subject in each.leases for each in absences)
         case Topic.TIMEOUT:
             return not (log.injected and _is_retried(remark, log))
+        case Topic.WATCH_TIMEOUT:
+            return not _is_retried(remark, log)
         case Topic.LEASE | Topic.FINISHED_POD:
             return not log.injected
     return False
@@ -48,7 +50,7 @@ def _is_retried(timeout: Remark, log: RuleLog) -> bool:
 
 def _describe(remark: Remark, log: RuleLog) -> str:
     moment = f"at {format_seconds(remark.second)} s"
-    if remark.topic is Topic.TIMEOUT:
+    if remark.topic in (Topic.TIMEOUT, Topic.WATCH_TIMEOUT):
         return f"{moment}, {remark.caller} {remark} (its own timeout, on {remark.line})"
     if remark.topic in (Topic.LEASE, Topic.LEASE_WITH_KEYS):
         return f"{moment}, {remark}; {_describe_renewal(remark, log)}"

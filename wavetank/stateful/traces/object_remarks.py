@@ -13,7 +13,7 @@ from wavetank.core.runs.step_failures import STEP_ERRORS
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.object_codec import encode_object
-from wavetank.model.cluster.cluster import CLIENTS_PROCESS, KUBECTL
+from wavetank.model.apiserver.http import HttpRequest
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.stateful.calls.call_records import CallRecord, Remark, Topic
 from wavetank.stateful.calls.rule_log import RuleLog
@@ -90,7 +90,7 @@ class _Objects:
 
     def _note_pod(self, step: _Step, write: ApiEvent) -> None:
         pod = write.obj
-        is_by_program = write.writer in (CLIENTS_PROCESS, KUBECTL) and not self._is_injected(step)
+        is_by_program = isinstance(write.request, HttpRequest)
         if write.verb == "created" and is_by_program:
             self._created.add(write.uid)
         has_ended = pod.status.phase in _ENDED_PHASES
@@ -107,9 +107,6 @@ class _Objects:
             disruptions = (e for e in pod.status.conditions if e.type == "DisruptionTarget")
             reason = "".join(f" ({each.reason})" for each in disruptions)
             self._add(step, Topic.FAILED_POD, f"{name} is deleted{reason}", name)
-
-    def _is_injected(self, step: _Step) -> bool:
-        return any(e.step == step.number and e.interruption is None for e in self._log.injected)
 
     def _is_used(self, write: ApiEvent) -> bool:
         metadata = write.obj.metadata

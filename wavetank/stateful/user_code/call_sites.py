@@ -11,7 +11,7 @@ from types import CodeType, FrameType
 from typing import NamedTuple
 
 from wavetank.core.secrets.secret_texts import hide_in_message
-from wavetank.core.traces.places import RESTART_CALL, Injection, Interruption, When
+from wavetank.core.traces.places import RESTART_CALL, STATUS_EVENTS, Injection, Interruption, When
 from wavetank.invariants.plurals import format_count
 
 _STANDARD_LIBRARY = str(Path(os.__file__).parent) + os.sep
@@ -111,12 +111,17 @@ def describe_injection(
     if place.call == AFTER_FUNCTION:
         return f"{event} {place.second:,} s after the function has returned"
     line = f"line {site[0].number}"
-    if injection.event is Interruption.LOST_REQUEST:
+    is_rejected = injection.event in STATUS_EVENTS and place.when is When.BEFORE
+    if is_rejected or injection.event is Interruption.LOST_REQUEST:
         where = f"when {line} calls {place.call}, which fails without an effect"
     elif injection.event is Interruption.LATE_WRITE:
         event = f"the request of {line} arrives late"
         where = f"{place.when.value} {place.call}"
-    elif injection.event in (Interruption.BROKEN_WATCH, Interruption.LAG):
+    elif injection.event in (
+        Interruption.BROKEN_WATCH,
+        Interruption.SILENT_WATCH,
+        Interruption.LAG,
+    ):
         where = f"when {line} calls {place.call}"
     elif injection.event is Interruption.DELAYS:
         where = f"from {place.call} on {line} onwards"
