@@ -113,7 +113,7 @@ def validate_annotations(annotations: Mapping[str, str]) -> Causes:
         if (error := qualified_name_error(key.lower())) is not None:
             yield Cause("metadata.annotations", INVALID, f"the annotation {key!r}: {error}")
     if sum(len(k) + len(v) for k, v in annotations.items()) > MAX_ANNOTATIONS_SIZE:
-        message = f"must have at most {MAX_ANNOTATIONS_SIZE} bytes"
+        message = f"Too long: may not be more than {MAX_ANNOTATIONS_SIZE} bytes"
         yield Cause("metadata.annotations", "FieldValueTooLong", message)
 
 
@@ -291,7 +291,9 @@ def validate_config_data(obj: ConfigMap | Secret) -> Causes:
     ):
         field_path = "data" if isinstance(obj, Secret) else ""
         yield Cause(
-            field_path, "FieldValueTooLong", f"must have at most {MAX_CONFIG_DATA_SIZE} bytes"
+            field_path,
+            "FieldValueTooLong",
+            f"Too long: may not be more than {MAX_CONFIG_DATA_SIZE} bytes",
         )
 
 

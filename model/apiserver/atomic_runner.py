@@ -69,6 +69,9 @@ def run_local_effects(handled: HandlerProgress, cache: WatchCache) -> HandlerPro
             case GenerateUid():
                 uid, ids = ids.uid()
                 running = resume_program(running, uid)
+            case GenerateName(prefix, True) if ids.has_uuids:
+                name, ids = ids.random_name(prefix)
+                running = resume_program(running, name)
             case GenerateName(prefix):
                 name, ids = ids.name(_avoid_ordinal_collision(prefix, cache))
                 running = resume_program(running, name)

@@ -51,9 +51,13 @@ class GenerateUid:
 
 @frozen
 class GenerateName:
-    """A request for a unique name that starts with ``prefix``. The result is a str."""
+    """A request for a unique name that starts with ``prefix``. The result is a str.
+
+    ``is_for_client``: an HTTP client has asked for it, and no controller of the model.
+    """
 
     prefix: str
+    is_for_client: bool = False
 
 
 EtcdEffect: TypeAlias = Range | Txn

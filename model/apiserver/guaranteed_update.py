@@ -16,6 +16,7 @@ from wavetank.model.api.kinds import store_key
 from wavetank.model.apiserver.effects import GetFromCache, Handler, Subroutine, etcd_get
 from wavetank.model.apiserver.errors import not_found
 from wavetank.model.apiserver.handler_options import SIMULATED_CLIENT_OPTIONS, HandlerOptions
+from wavetank.model.apiserver.object_size import check_object_size
 from wavetank.model.apiserver.requests import RemovedResponse, Response
 from wavetank.model.apiserver.transaction import PreparedTxn, txn_success_response
 from wavetank.model.etcd.requests import KeyValue, TxnReply, range_replies_in
@@ -45,6 +46,9 @@ def guaranteed_update(
             decided = yield from decided
         if isinstance(decided, PreparedTxn) and terms.dry_run:
             return _dry_run_response(decided, found)
+        if isinstance(decided, PreparedTxn) and terms.api_version:
+            too_large = check_object_size(decided, terms)
+            decided = decided if too_large is None else too_large
         if isinstance(decided, PreparedTxn):
             result: TxnReply = yield decided.txn
             if result.succeeded:

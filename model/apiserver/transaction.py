@@ -12,6 +12,7 @@ from typing import Any
 from wavetank.model.api.json_conditions import with_condition_statuses
 from wavetank.model.api.kinds import store_key_of
 from wavetank.model.api.meta import with_resource_version
+from wavetank.model.api.uids import name_suffix, numbered_uuid
 from wavetank.model.apiserver.handler_options import SIMULATED_CLIENT_OPTIONS, HandlerOptions
 from wavetank.model.apiserver.requests import RemovedResponse, Response
 from wavetank.model.etcd.requests import (
@@ -32,15 +33,19 @@ from wavetank.model.values import frozen
 class IdGenerator:
     """The API server's generator of unique UIDs and names.
 
-    ``uids`` counts the UIDs issued, and ``names`` counts the names issued for each prefix.
+    ``uids`` counts the UIDs issued, and ``names`` counts the names issued for each prefix. With
+    ``has_uuids``, the UIDs have their real form.
     """
 
     uids: Count = 0
     names: FrozenMap[str, Count] = FrozenMap()
+    has_uuids: bool = False
 
     def uid(self) -> tuple[str, IdGenerator]:
         """Return a new UID and the updated generator."""
-        return f"uid-{self.uids + 1:04}", IdGenerator(self.uids + 1, self.names)
+        number = self.uids + 1
+        uid = numbered_uuid(number) if self.has_uuids else f"uid-{number:04}"
+        return uid, IdGenerator(number, self.names, self.has_uuids)
 
     def name(self, prefix: str) -> tuple[str, IdGenerator]:
         """Return a new name and the updated generator.
@@ -48,7 +53,14 @@ class IdGenerator:
         Real names end in five random characters; these end in a counter.
         """
         count = self.names.get(prefix, 0) + 1
-        return f"{prefix}{count}", IdGenerator(self.uids, self.names.set(prefix, count))
+        return f"{prefix}{count}", IdGenerator(
+            self.uids, self.names.set(prefix, count), self.has_uuids
+        )
+
+    def random_name(self, prefix: str) -> tuple[str, IdGenerator]:
+        """Return a new name that ends in five characters, as a real one, and the generator."""
+        counted, ids = self.name(prefix)
+        return prefix + name_suffix(prefix, int(counted.removeprefix(prefix))), ids
 
 
 @frozen

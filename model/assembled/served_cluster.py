@@ -25,7 +25,7 @@ from wavetank.model.apiserver.admission.pod_volumes import mark_ephemeral_claims
 from wavetank.model.apiserver.body_decoding import without_gated_fields
 from wavetank.model.apiserver.range_allocator import offset_to_ip
 from wavetank.model.assembled.kube import HTTP_CLIENT_CONTROLLERS as HTTP_CLIENT_CONTROLLERS
-from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.config import GIB, KubeConfig
 from wavetank.model.cluster.present_rules import with_present_rules
 from wavetank.model.cluster.sizes import LONG_HASH_DIGITS, WATCH_CACHE_CAPACITY
 from wavetank.model.controllers.attach_detach import ATTACH_DETACH_CONTROLLER
@@ -53,6 +53,8 @@ API_SERVICE = "kubernetes"
 """The name of the API server's Service."""
 
 _PLATFORM_LABELS = {"kubernetes.io/os": "linux", "kubernetes.io/arch": "amd64"}
+_STORAGE = "ephemeral-storage"
+_STORAGE_BYTES = 50 * GIB
 _API_SERVER_ADDRESS = "192.0.2.1"
 """The address in the Endpoints of the ``kubernetes`` Service. It is reserved for documentation."""
 
@@ -99,6 +101,29 @@ def complete_cluster_config(
         long_hash_digits=LONG_HASH_DIGITS,
         counts_devices=True,
     )
+
+
+def realistic_config(config: KubeConfig) -> KubeConfig:
+    """Return the configuration with what only real clients notice, unless it is imported as is."""
+    if config.is_imported:
+        return config
+    return evolve(
+        config,
+        realistic=True,
+        nodes=tuple(map(_as_realistic_node, config.nodes)),
+        spare_nodes=tuple(map(_as_realistic_node, config.spare_nodes)),
+    )
+
+
+def _as_realistic_node(node: Node) -> Node:
+    """Return the node with the labels and the ephemeral storage that any kubelet reports."""
+    status = node.status
+    if _STORAGE not in status.allocatable:
+        amount = status.capacity.get(_STORAGE, _STORAGE_BYTES)
+        capacity = status.capacity and status.capacity.set(_STORAGE, amount)
+        allocatable = status.allocatable.set(_STORAGE, amount)
+        status = evolve(status, allocatable=allocatable, capacity=capacity)
+    return evolve(_as_registered_node(node), status=status)
 
 
 def with_namespaces(config: KubeConfig) -> KubeConfig:

@@ -46,6 +46,7 @@ from wavetank.model.client.effects import EmitObservation, Reconciled
 from wavetank.model.client.process import RunningProgram
 from wavetank.model.cluster.cluster import CLIENTS_PROCESS, ClusterTransition, ControlPlane
 from wavetank.model.cluster.commit import commit_store_write
+from wavetank.model.cluster.handler_choice import client_admission
 from wavetank.model.cluster.processes import with_process
 from wavetank.model.cluster.request_handling import SERVER_DOWN_RESPONSE
 from wavetank.model.cluster.webhook_trials import find_next_webhook_call
@@ -462,7 +463,7 @@ def client_rules(admission: Admission = DEFAULT_ADMISSION) -> tuple[Rule[Control
     """
 
     def handle_call(plane: ControlPlane, action: Call) -> ClusterTransition:
-        return _handle_client_request(plane, action, plane.admission or admission)
+        return _handle_client_request(plane, action, client_admission(plane, admission))
 
     # One empty domain per field of the action, so that no driver generates it.
     def empty_domains(field_count: int) -> tuple[Sequence[str], ...]:

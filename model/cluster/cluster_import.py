@@ -178,7 +178,7 @@ def store_adopted_objects(
         prefix, dash, suffix = meta.name.rpartition("-")
         if suffix.isdecimal() and int(suffix) > ids.names.get(prefix + dash, 0):
             # Generated names end in a counter, which must not reach this name.
-            ids = IdGenerator(ids.uids, ids.names.set(prefix + dash, int(suffix)))
+            ids = evolve(ids, names=ids.names.set(prefix + dash, int(suffix)))
     return store, ids
 
 

@@ -260,6 +260,9 @@ class KubeConfig(LegacySwitches):
       that of another template. With 0, all hashes are 0 or 1. Tests and manifests get 10.
     - ``flags_off``: in a saved trace, the flags that its release had off by default. A new run
       turns them on.
+    - ``realistic``: the cluster has what only real clients notice: UUIDs, the IDs of containers,
+      the reasons and times of nodes' conditions, and all admission plugins. ``serve`` sets this
+      field, and so does a test with client libraries.
     """
 
     nodes: tuple[Node, ...] = (
@@ -352,6 +355,7 @@ class KubeConfig(LegacySwitches):
         default=0, validator=ge(0), kw_only=True, metadata={"digest": False}
     )
     flags_off: tuple[str, ...] = field(default=(), kw_only=True, metadata={"digest": False})
+    realistic: bool = field(default=False, kw_only=True)
 
     def __attrs_post_init__(self) -> None:
         """Turn off the rules that ``release`` lacks, and give equal flags one spelling."""

@@ -15,6 +15,7 @@ from wavetank.model.api.kinds import kind_by_name
 from wavetank.model.api.meta import Condition, condition, controller_of, is_deleting
 from wavetank.model.api.storage import PersistentVolumeClaim, StorageClass
 from wavetank.model.api.times import format_time
+from wavetank.model.api.uids import event_uuid
 from wavetank.model.api.volume_binding import storage_class_name_of, storage_class_of
 from wavetank.model.apiserver.requests import Bind, Create, Delete
 from wavetank.model.client.observed import Answered, MakesRoom, NodesEvaluated, ReconcileRan
@@ -106,13 +107,21 @@ def events_for_observation(seen: Observation, plane: ControlPlane) -> EventRecor
         yield EventRecord(subject, "kubelet", WARNING, seen.reason, "Pod was rejected")
 
 
-def event_json(report: EventRecord, name: str, first: int) -> dict[str, Any]:
+def event_name(report: EventRecord, number: int) -> str:
+    """Return the name of a cluster's ``number``-th distinct Event."""
+    return f"{report.subject.name[:230]}.{number:016x}"
+
+
+def event_json(report: EventRecord, name: str, first: int, *, has_uid: bool) -> dict[str, Any]:
     """Return the fields of an Event object that stay the same when it recurs."""
+    metadata = {"name": name, "namespace": report.subject.namespace or "default"}
+    if has_uid:
+        metadata["uid"] = event_uuid(name)
     involved = dict(
         zip(("apiVersion", "kind", "namespace", "name", "uid"), report.subject, strict=True)
     )
     return {
-        "metadata": {"name": name, "namespace": report.subject.namespace or "default"},
+        "metadata": metadata,
         "involvedObject": {key: value for key, value in involved.items() if value},
         "type": report.type,
         "reason": report.reason,

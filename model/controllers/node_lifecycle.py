@@ -22,8 +22,10 @@ from attrs import field
 from wavetank.model.api.coordination import NODE_LEASE_NAMESPACE, Lease
 from wavetank.model.api.meta import condition, with_condition
 from wavetank.model.api.node import READY, Node
+from wavetank.model.api.node_conditions import as_unheard
 from wavetank.model.api.pod import Pod, with_ready_condition
 from wavetank.model.api.selectors import Taint
+from wavetank.model.api.uids import is_uuid
 from wavetank.model.apiserver.kubelet_fields import PRESSURE_REASONS, with_pressure
 from wavetank.model.apiserver.requests import Delete, Request
 from wavetank.model.client.controller import Controller, WatchEvent
@@ -230,6 +232,8 @@ def _mark_unresponsive_nodes(
                     continue  # it keeps its lastTransitionTime (``tryUpdateNodeHealth``)
                 if each.type in PRESSURE_REASONS:
                     conditions = with_pressure(conditions, each.type, "Unknown", view.now)
+            if is_uuid(node.metadata.uid):
+                conditions = as_unheard(conditions, node, view.now)
             yield view.update_status(evolve(node, status=evolve(status, conditions=conditions)))
         elif said != "Unknown":
             continue

@@ -16,8 +16,10 @@ from wavetank.model.api.coordination import NODE_LEASE_NAMESPACE, Lease, LeaseSp
 from wavetank.model.api.meta import ObjectMeta, is_deleting, key_of, with_condition
 from wavetank.model.api.node import READY as NODE_READY
 from wavetank.model.api.node import Node
+from wavetank.model.api.node_conditions import as_posted, is_report_due
 from wavetank.model.api.pod import Pod, is_active, is_terminal
 from wavetank.model.api.resize_resources import DEFERRED
+from wavetank.model.api.uids import is_uuid
 from wavetank.model.api.volume_attachment import with_volumes_in_use
 from wavetank.model.apiserver.kubelet_fields import PRESSURE_REASONS, with_pressure
 from wavetank.model.apiserver.requests import Create, Response, Update, UpdateStatus
@@ -207,6 +209,8 @@ def heartbeat(view: View, *, must_register: bool = False) -> Program[Effect, Any
             if each.type in PRESSURE_REASONS and each.status == "Unknown":
                 ready = with_pressure(ready, each.type, "False", view.now)
         updated = evolve(updated, status=evolve(updated.status, conditions=ready))
+    if is_uuid(node.metadata.uid) and (updated != node or is_report_due(node, view.now)):
+        updated = as_posted(updated, view.now)
     if updated != node:
         yield view.update_status(updated)
     return Reconciled(HEARTBEAT_SECONDS)

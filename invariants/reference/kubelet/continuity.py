@@ -158,7 +158,13 @@ def _find_lost_node_status(old: Node, new: Node) -> Iterator[str]:
             and current.status != previous.status
             and previous.type in _KUBELET_NODE_CONDITIONS
         )
-        if current != previous and not is_transition:
+        is_posted_again = (
+            current is not None
+            and "lastHeartbeatTime" in current.rest
+            and previous.type in _KUBELET_NODE_CONDITIONS
+            and previous.last_transition_time in (None, current.last_transition_time)
+        )
+        if current != previous and not (is_transition or is_posted_again):
             yield f"it changes the condition {previous.type} without a transition"
     if old.status.rest.discard("volumesInUse") != new.status.rest.discard("volumesInUse"):
         yield "it changes fields that it does not own"

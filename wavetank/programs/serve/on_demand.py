@@ -1,8 +1,7 @@
 """Objects of a complete cluster that are written only when needed, and its run-time notices.
 
-Events and the default roles are stored just before a client could first see them, so sessions that
-never look do not pay. Each write is a request by the client ``SYSTEM_CLIENT_NAME``, and thus part
-of the trace.
+``http_api/on_demand.py`` stores the Events and the default roles. This adds what containers write,
+and the expiry of Events.
 """
 
 from __future__ import annotations
@@ -10,48 +9,32 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Callable, Iterable, Iterator
-from functools import cache
 from typing import Any
-from urllib.parse import unquote
 
 from attrs import evolve
 
-from wavetank.model.api.json_text import parse_json_object
+from wavetank.http_api.event_recorder import EventRecorder
+from wavetank.http_api.on_demand import SYSTEM_CLIENT_NAME, OnDemandObjects, reads_events, write_as
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.rendering import HttpResponse
 from wavetank.model.cluster.clients import Call
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.events import EVENT_OBSERVATION_TYPES, events_for_observation
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.cluster.system_objects import bootstrap_objects
 from wavetank.model.interface import Observation
 from wavetank.programs.serve.container_outputs import ContainerCreatedObjects
-from wavetank.programs.serve.event_recorder import EVENT_TTL_S, MAX_EVENTS, EventRecorder
 from wavetank.programs.serve.unenforced import (
     describe_uncalled_webhooks,
     describe_unenforced_features,
 )
 
-SYSTEM_CLIENT_NAME = "wavetank/system"
-"""The client name of these writes. No real client's name has a slash."""
+MAX_EVENTS = 1000
+"""Maximum number of distinct Events that are remembered. The oldest are dropped."""
 
-_BOOTSTRAP_KIND_BY_RESOURCE = {
-    "clusterroles": "ClusterRole",
-    "clusterrolebindings": "ClusterRoleBinding",
-    "roles": "Role",
-    "rolebindings": "RoleBinding",
-    "priorityclasses": "PriorityClass",
-}
-_ON_DEMAND_RESOURCE_PATH = re.compile(
-    r"(/api/v1|/apis/(?:events|rbac\.authorization|scheduling)\.k8s\.io/v1)"
-    rf"(?:/namespaces/([^/]+))?/(events|{'|'.join(_BOOTSTRAP_KIND_BY_RESOURCE)})(?:/([^/?]*))?(?:\?|$)"
-)
+EVENT_TTL_S = 3600
+"""The default of the API server's ``--event-ttl``."""
+
 _DROPPED_FIELD_WARNING = re.compile(r'field \\"(\S+)\\" (needs the feature gate \w+, which is off)')
-
-
-@cache
-def _bootstrap_objects(plural: str) -> tuple[dict[str, Any], ...]:
-    return tuple(bootstrap_objects(_BOOTSTRAP_KIND_BY_RESOURCE[plural]))
 
 
 class OnDemandWriter:
@@ -63,8 +46,9 @@ class OnDemandWriter:
     def __init__(self, plane: ControlPlane, send: Callable[[Call], int]) -> None:
         self._send = send
         self._rules = plane.admission.rules if plane.admission else None
-        self._events, self._outputs = EventRecorder(), ContainerCreatedObjects()
-        self._bootstrapped: set[tuple[str, str, str]] = set()
+        self._events = EventRecorder(MAX_EVENTS, has_uids=plane.config.realistic)
+        self._objects = OnDemandObjects(self._events)
+        self._outputs = ContainerCreatedObjects()
         self._event_times: dict[str, int] = {}
         self._are_events_watched = self._pods_changed = False
         self._has_controllers = any(name.endswith("-controller") for name in plane.names)
@@ -98,25 +82,11 @@ class OnDemandWriter:
 
     def prepare(self, call: Call) -> None:
         """Store the objects that a client's request may see or conflict with."""
-        found = _ON_DEMAND_RESOURCE_PATH.match(call.path)
-        if found is None:
-            return
-        root, namespace, plural, name = found.groups("")
-        if plural != "events":
-            self._bootstrap(root, namespace, plural, unquote(name) or _target_object_name(call))
-        elif call.method in ("GET", "DELETE"):
+        if reads_events(call):
             self._are_events_watched |= "watch=" in call.path
-            self._events.flush(self._write)
-
-    def _bootstrap(self, root: str, namespace: str, plural: str, name: str | None) -> None:
-        for data in _bootstrap_objects(plural):
-            obj_namespace = data["metadata"].get("namespace", "")
-            obj_name = data["metadata"]["name"]
-            is_wanted = namespace in ("", obj_namespace) and name in (None, obj_name)
-            if is_wanted and (plural, obj_namespace, obj_name) not in self._bootstrapped:
-                self._bootstrapped.add((plural, obj_namespace, obj_name))
-                scope = f"{root}/namespaces/{obj_namespace}" if obj_namespace else root
-                self._write("kube-apiserver", "POST", f"{scope}/{plural}", data)
+            self._objects.store_events(self._send)
+        else:
+            self._objects.store_defaults(call, self._send)
 
     def with_notices(
         self, response: HttpResponse, observations: Iterable[Observation]
@@ -142,10 +112,10 @@ class OnDemandWriter:
         if self._outputs and self._pods_changed:
             self._pods_changed = False
             for path, body, message in self._outputs.needed(plane):
-                if self._write("wavetank", "POST", path, body) == 201:
+                if write_as(self._send, "wavetank", "POST", path, body) == 201:
                     self._add_notices((message,))
         if self._are_events_watched:
-            self._events.flush(self._write)
+            self._objects.store_events(self._send)
         self._expire_events(plane.clock)
 
     def _expire_events(self, now: int) -> None:
@@ -167,20 +137,3 @@ class OnDemandWriter:
         new = [each for each in dict.fromkeys(messages) if each not in self.notices]
         self.notices += new
         return new
-
-    def _write(self, manager: str, method: str, path: str, body: dict[str, Any]) -> int:
-        content_type = "application/merge-patch+json" if method == "PATCH" else "application/json"
-        target = f"{path}?fieldManager={manager}"
-        return self._send(
-            Call(
-                SYSTEM_CLIENT_NAME, method, target, content_type=content_type, body=json.dumps(body)
-            )
-        )
-
-
-def _target_object_name(call: Call) -> str | None:
-    """Return the name of the object that a request creates, or None for a whole collection."""
-    if call.method != "POST":
-        return None
-    metadata = (parse_json_object(call.body) or {}).get("metadata")
-    return str(metadata.get("name")) if isinstance(metadata, dict) else ""

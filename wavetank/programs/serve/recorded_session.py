@@ -19,12 +19,12 @@ from wavetank.core.secrets.secret_annotations import REDACTED
 from wavetank.core.secrets.secret_texts import may_stand_for
 from wavetank.core.traces.secrets import redact_calls
 from wavetank.core.traces.trace_file import read_trace
+from wavetank.http_api.on_demand import SYSTEM_CLIENT_NAME
 from wavetank.model.api.json_text import parse_json, parse_json_object
 from wavetank.model.cluster.clients import Call
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.interface import Action
 from wavetank.programs.serve.fault_schedule import InjectedFault
-from wavetank.programs.serve.on_demand import SYSTEM_CLIENT_NAME
 
 MODEL_BY_SESSION_NAME = {"served": "kube", "served-full": "full"}
 """The ``model`` argument of ``serving``, by the model name in a session's trace."""

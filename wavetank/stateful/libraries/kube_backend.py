@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from typing import Any
 
 from wavetank.core.runs.run import why_not_enabled
 from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.model.api.custom_resources import CustomResourceDefinition
+from wavetank.model.api.event import Event
 from wavetank.model.api.json_text import parse_json_object
 from wavetank.model.apiserver.rendering import HttpResponse
 from wavetank.model.cluster.clients import (
@@ -16,10 +17,12 @@ from wavetank.model.cluster.clients import (
     Responded,
     WatchEventsDelivered,
     WatchOpened,
+    open_client_watches,
 )
 from wavetank.model.cluster.cluster import CLIENTS_PROCESS, ControlPlane
 from wavetank.model.cluster.servers import etcd_catch_up_actions
 from wavetank.model.interface import Action, Observation
+from wavetank.stateful.calls.concurrency.peers import Peer
 from wavetank.stateful.clients.network import SLOW_FAILURE_SECONDS
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.libraries.example_workload import (
@@ -27,6 +30,7 @@ from wavetank.stateful.libraries.example_workload import (
     refuse_example_in_events,
     refuse_example_in_list,
 )
+from wavetank.stateful.libraries.kube_on_demand import objects_of
 
 TIMED_OUT = FAULT_RESPONSES["lost"]
 
@@ -67,12 +71,44 @@ class RunBackend:
         if call.body and "/secrets" in call.path:
             self._hide_values(call.body)
         refuse_example_as_target(self._execution, call)
-        response = self._send(call)
+        if self.plane.config.realistic:
+            objects_of(self._execution).prepare(self._execution, call, self._send_own)
+        response = self._send(call, self._timeout)
         if isinstance(response, HttpResponse):
             refuse_example_in_list(self._execution, response)
         return response
 
-    def _send(self, call: Call) -> HttpResponse | str:
+    def await_news(
+        self, watch: str, peer: Peer, has_news: Callable[[], bool], seconds: float | None
+    ) -> None:
+        """Wait like ``peer.wait``. For a watch of Events, store each that occurs meanwhile."""
+        __tracebackhide__ = True
+        execution = self._execution
+        kind = open_client_watches(self.plane)[watch].watch.route.row.kind
+        if kind != Event.kind or not self.plane.config.realistic:
+            peer.wait(has_news, seconds)
+            return
+        objects = objects_of(execution)
+        deadline = None if seconds is None else execution.time.now + seconds
+        while True:
+            left = None if deadline is None else max(deadline - execution.time.now, 0)
+            peer.wait(lambda: has_news() or bool(objects.new_events(execution)), left)
+            if peer.is_closed or not objects.new_events(execution):
+                return
+            objects.store_events(execution, self._send_own)
+            with execution.as_one_step():
+                self._catch_up()
+            if has_news():
+                return
+
+    def _send_own(self, call: Call) -> int:
+        """Send a write of the cluster's own, for which no time passes. Return its status code."""
+        __tracebackhide__ = True
+        response = self._send(call, timeout=0)
+        assert isinstance(response, HttpResponse)
+        return response.code
+
+    def _send(self, call: Call, timeout: float) -> HttpResponse | str:
         __tracebackhide__ = True
         execution = self._execution
         with execution.as_one_step():  # the user's records lack the outcome until the call returns
@@ -83,7 +119,7 @@ class RunBackend:
             if (opened := _first(execution.run.observed, WatchOpened)) is not None:
                 return opened.watch
             (number,) = self.plane.processes[CLIENTS_PROCESS].running.keys() - earlier
-            return self._await_response(number)
+            return self._await_response(number, timeout)
 
     def _hide_values(self, body: str) -> None:
         """The cluster stores a Secret as it is written, since the library may read it back."""
@@ -99,7 +135,7 @@ class RunBackend:
         while step := next(etcd_catch_up_actions(self.plane, server), None):
             self._execution.advance(step, as_is=True)
 
-    def _await_response(self, number: int) -> HttpResponse:
+    def _await_response(self, number: int, timeout: float) -> HttpResponse:
         """Wait until the request with this number has gone through a replicated etcd."""
         __tracebackhide__ = True
         from wavetank.model.assembled.full import WorkOff
@@ -110,7 +146,7 @@ class RunBackend:
         for step in (Replicate(), WorkOff(CLIENTS_PROCESS)):
             if not pending.has_ended():
                 execution.advance_if_enabled(step, as_is=True)
-        execution.time.run_until(pending.has_ended, execution.time.after(self._timeout))
+        execution.time.run_until(pending.has_ended, execution.time.after(timeout))
         return pending.response or TIMED_OUT
 
 

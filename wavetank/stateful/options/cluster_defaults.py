@@ -12,6 +12,7 @@ from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.configuration import ManifestModel
 from wavetank.manifests.inventory.further_parts import ALL_PARTS
 from wavetank.manifests.inventory.zone_nodes import with_zone_nodes
+from wavetank.model.assembled.served_cluster import realistic_config
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.present_rules import with_present_rules
 from wavetank.model.frozen_map import FrozenMap
@@ -27,11 +28,12 @@ class ClusterDefaults:
     """The steps of a set-up that differ for the trace of an earlier release.
 
     These are the steps of a new run. ``trace_defaults.py`` overrides them for a replay, which also
-    has the ``feature_gates`` and the ``flags_off`` of its trace.
+    has the ``feature_gates`` and the ``flags_off`` of its trace, and is ``realistic`` if that is.
     """
 
     feature_gates: FrozenMap[str, bool] = field(default=FrozenMap(), kw_only=True)
     flags_off: tuple[str, ...] = field(default=(), kw_only=True)
+    realistic: bool = field(default=True, kw_only=True)
 
     def with_gates_and_flags(self, config: Any) -> Any:
         """Return ``config`` with those of these gates and flags that it does not state."""
@@ -73,6 +75,14 @@ class ClusterDefaults:
     ) -> KubeConfig:
         """Return the cluster with the controllers and system objects of a complete one."""
         return with_parts(cluster, read, ALL_PARTS, omitted)
+
+    def for_libraries(self, config: Any) -> Any:
+        """Return ``config`` with what only client libraries notice."""
+        cluster = cluster_config(config)
+        if cluster is None or not self.realistic:
+            return config
+        cluster = realistic_config(cluster)
+        return cluster if isinstance(config, KubeConfig) else evolve(config, kube=cluster)
 
     def with_control_plane(self, config: Any, topology: object) -> Any:
         """Return ``config`` with this control plane, or with the default if it has failover."""

@@ -8,6 +8,7 @@
 - Format 12 has the further controllers and system objects that the machine's code named.
 - Format 13 has a larger watch window, long hashes, and larger nodes in unlucky placements.
   It has all further parts, unless it repeats a case that an earlier release has stored.
+- Format 17 has a realistic cluster for client libraries.
 
 The format is inferred from the trace's switches, because saving a trace again keeps only those.
 """
@@ -49,6 +50,8 @@ def defaults_of_trace(trace: Trace, given: object = None) -> ClusterDefaults:
     if cluster is None:
         return PRESENT_DEFAULTS
     defaults = _defaults_of_format(trace, cluster, given)
+    if trace.model.startswith("served") and not cluster.realistic:
+        defaults = evolve(defaults, realistic=False)
     if not cluster.feature_gates and not cluster.flags_off:
         return defaults
     return evolve(defaults, feature_gates=cluster.feature_gates, flags_off=cluster.flags_off)
