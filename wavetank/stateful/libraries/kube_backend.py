@@ -80,26 +80,25 @@ class RunBackend:
 
     def await_news(
         self, watch: str, peer: Peer, has_news: Callable[[], bool], seconds: float | None
-    ) -> None:
+    ) -> bool:
         """Wait like ``peer.wait``. For a watch of Events, store each that occurs meanwhile."""
         __tracebackhide__ = True
         execution = self._execution
         kind = open_client_watches(self.plane)[watch].watch.route.row.kind
         if kind != Event.kind or not self.plane.config.realistic:
-            peer.wait(has_news, seconds)
-            return
+            return peer.wait(has_news, seconds)
         objects = objects_of(execution)
         deadline = None if seconds is None else execution.time.now + seconds
         while True:
             left = None if deadline is None else max(deadline - execution.time.now, 0)
             peer.wait(lambda: has_news() or bool(objects.new_events(execution)), left)
             if peer.is_closed or not objects.new_events(execution):
-                return
+                return has_news()
             objects.store_events(execution, self._send_own)
             with execution.as_one_step():
                 self._catch_up()
             if has_news():
-                return
+                return True
 
     def _send_own(self, call: Call) -> int:
         """Send a write of the cluster's own, for which no time passes. Return its status code."""
