@@ -31,6 +31,7 @@ from wavetank.stateful.libraries.example_workload import (
     refuse_example_in_list,
 )
 from wavetank.stateful.libraries.kube_on_demand import objects_of
+from wavetank.stateful.options.secret_values import hide_secret_values
 
 TIMED_OUT = FAULT_RESPONSES["lost"]
 
@@ -124,8 +125,7 @@ class RunBackend:
         """The cluster stores a Secret as it is written, since the library may read it back."""
         data = parse_json_object(f'{{"body":{body}}}')
         if data is not None:
-            secrets = self._execution.kubectl.secrets
-            secrets.write_over(None, data["body"], self.plane.config.objects)
+            hide_secret_values([data["body"]], self.plane.config)
 
     def _catch_up(self) -> None:
         """A healthy API server has seen the earlier writes by the time that a request arrives."""
