@@ -15,6 +15,7 @@ from tests.stateful.concurrency.machines import failure_of, once, replays, summa
 from tests.stateful.libraries.machines import CONFIG_MAPS, Kube, open_response
 from tests.stateful.libraries.test_uses import SITE_KIND, SITES
 from wavetank import Behaviour, ControlPlaneConfig, FullConfig, KubeConfig
+from wavetank.invariants.deadlines.timers import has_cluster_changed
 from wavetank.model.api.uids import name_suffix, numbered_uuid
 
 pytestmark = pytest.mark.slow
@@ -85,6 +86,19 @@ def test_a_nodes_conditions_are_the_kubelets_and_its_heartbeat_stays_recent():
     ]
     assert first[-1]["message"] == "kubelet is posting ready status"
     assert {each["lastTransitionTime"] for each in first + last} == {"2026-01-01T00:00:00Z"}
+
+
+def test_a_new_heartbeat_time_does_not_keep_the_cluster_from_settling():
+    def go(self):
+        posted = conditions_of(self, "n1")
+        before = self._wavetank.plane
+        time.sleep(400)
+        assert conditions_of(self, "n1") != posted
+        assert not has_cluster_changed(before, self._wavetank.plane)
+        self.kubectl.cordon("n1")
+        assert has_cluster_changed(before, self._wavetank.plane)
+
+    once(go, Empty)
 
 
 def test_the_conditions_follow_a_node_that_stops_and_returns():
