@@ -16,7 +16,7 @@ from wavetank.model.api.batch import Job
 from wavetank.model.api.causes import FORBIDDEN, INVALID, REQUIRED, Cause
 from wavetank.model.api.codec import decode, encode
 from wavetank.model.api.job_selector import validate_generated_selector, validate_job_selector
-from wavetank.model.api.json_mapping import UntypedFields, to_camel_case
+from wavetank.model.api.json_mapping import UntypedFields, implied_defaults_of, to_camel_case
 from wavetank.model.api.label_validation import validate_items
 from wavetank.model.api.node import Node
 from wavetank.model.api.placement_validation import validate_toleration
@@ -147,13 +147,22 @@ def _same_toleration(old: Toleration, new: Toleration) -> bool:
 
 
 def _with_images(old: tuple[Container, ...], new: tuple[Container, ...]) -> tuple[Container, ...]:
-    """Return the old containers with the new images, keeping the old pull policies."""
+    """Return the old containers with the new images, keeping the old pull policies.
+
+    An update that omits the policy gets the new image's default, which ``ValidatePodUpdate``
+    (pkg/apis/core/validation) rejects if it differs from the stored policy.
+    """
     return tuple(
         decode(Container, encode(each) | {"image": updated.image})
-        if updated.rest != each.rest
+        if updated.rest != each.rest or _pull_policy_of(updated) != _pull_policy_of(each)
         else evolve(each, image=updated.image)
         for each, updated in zip(old, new, strict=True)
     )
+
+
+def _pull_policy_of(container: Container) -> object:
+    name = "imagePullPolicy"
+    return container.rest.get(name) or implied_defaults_of(container)[name]
 
 
 def validate_pod_status_update(old: Pod, new: Pod) -> Iterator[Cause]:

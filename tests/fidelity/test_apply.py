@@ -145,3 +145,27 @@ def test_calls_that_write_nothing_need_the_server(start):
         assert not cluster.kubectl.rollout_status("deployment/web", timeout=5)
     with cluster.kubectl.expect_rejection():
         assert not cluster.kubectl.uncordon("n1")
+
+
+def test_an_image_cannot_change_the_default_pull_policy_of_a_pod(start):
+    def replace(image):
+        container = {"name": "main", "image": image}
+        operation = {"op": "replace", "path": "/spec/containers/0", "value": container}
+        live = read(cluster, "Pod", "one")["spec"]["containers"][0]
+        container.update({k: v for k, v in live.items() if k not in ("image", "imagePullPolicy")})
+        return cluster.kubectl.patch("pod/one", [operation], type="json")
+
+    cluster = start(manifest("Pod", "one", spec=pod_spec()))
+    assert replace("app:v2")
+    with cluster.kubectl.expect_rejection("may not change fields"):
+        replace("app:latest")
+    only_image = {"spec": {"containers": [{"name": "main", "image": "app:latest"}]}}
+    assert cluster.kubectl.patch("pod/one", only_image)
+    assert read(cluster, "Pod", "one")["spec"]["containers"][0]["imagePullPolicy"] == "IfNotPresent"
+
+
+def test_an_apply_keeps_the_default_pull_policy_of_a_pod(start):
+    cluster = start(manifest("Pod", "one", spec=pod_spec()))
+    latest = {"containers": [{"name": "main", "image": "app:latest"}]}
+    assert cluster.kubectl.apply(manifest("Pod", "one", spec=latest))
+    assert read(cluster, "Pod", "one")["spec"]["containers"][0]["imagePullPolicy"] == "IfNotPresent"

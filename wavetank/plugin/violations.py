@@ -30,7 +30,7 @@ from wavetank.plugin.tank_fixture import is_searched
 from wavetank.plugin.trace_files import trace_folder_for
 from wavetank.plugin.trace_origins import REPLAY_KEY, with_origin
 from wavetank.report.explanation.failures import explain_trace
-from wavetank.report.terminal import brief_trace, format_explanation, format_failed_check
+from wavetank.report.terminal import brief_trace, format_check_and_explanation
 from wavetank.stateful.runtime.callers import NotSimulated
 
 
@@ -97,7 +97,7 @@ def save_and_summarize(item: pytest.Item, trace: Trace) -> str:
     result = save_traces((with_origin(item, trace),), trace_folder_for(item))
     if is_brief(item.config):
         trace = brief_trace(trace)
-    cause = [*format_failed_check(trace, "  "), *format_explanation(trace, "  ")]
+    cause = format_check_and_explanation(trace, "  ")
     files = [f"  saved {relative_path(path)}" for path in result.saved]
     files += [f"  {result.complaint}"] if result.complaint else []
     return "\n".join([f"{trace.invariant} fails; the full report follows", *cause, *files])

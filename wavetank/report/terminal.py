@@ -34,6 +34,7 @@ from wavetank.core.traces.trace import (
     NO_FIX_TRIED,
     Section,
     Trace,
+    with_section,
 )
 from wavetank.core.traces.trace_file import needed_extensions
 from wavetank.invariants.invariant import Level
@@ -87,6 +88,9 @@ MAX_UNFOLDED_LINES = 24
 
 CONSENSUS_MODELS = ("raft", "etcd")
 
+DIFFERENCE_TITLE = "Difference from Kubernetes"
+"""The section with which a report begins, even before the failed check."""
+
 
 def describe_verdict(trace: Trace) -> str:
     """Return what follows the name of a trace's check. A rule or a test is not a property."""
@@ -105,6 +109,7 @@ def format_counterexample(
     With ``with_loop``, a livelock also lists the steps of the fair rounds that repeat.
     ``shared_steps`` is the number of its first steps that the report has printed for another trace.
     """
+    difference, trace = split_off_difference(trace, "  ")
     shows_loop = bool(trace.loop) or (with_loop and trace.verdict != "violated")
     may_fold = not (shared_steps or shows_loop) and should_fold_steps(trace)
     is_folded = may_fold and len(trace.actions) > MAX_UNFOLDED_LINES
@@ -122,7 +127,18 @@ def format_counterexample(
         *steps,
     ]
     violation = _format_violation(trace, small_actions)
-    return [*violation, *details] if begins_with_evidence(trace) else [*details, *violation]
+    if begins_with_evidence(trace):
+        return [*difference, *violation, *details]
+    return [*difference, *details, *violation]
+
+
+def split_off_difference(trace: Trace, indent: str = "") -> tuple[list[str], Trace]:
+    """Return the lines on the differences that the run has met, and the trace without them."""
+    sections = tuple(each for each in trace.explanation if each.title == DIFFERENCE_TITLE)
+    if not sections:
+        return [], trace
+    lines = format_explanation(evolve(trace, explanation=sections), indent)
+    return lines, with_section(trace, DIFFERENCE_TITLE, ())
 
 
 def format_brief_counterexample(trace: Trace) -> list[str]:
@@ -130,7 +146,11 @@ def format_brief_counterexample(trace: Trace) -> list[str]:
 
     Without a cause, the steps have to explain the failure, so more of them remain.
     """
-    trace = brief_trace(trace)
+    difference, trace = split_off_difference(brief_trace(trace), "  ")
+    return [*difference, *_format_briefly(trace)]
+
+
+def _format_briefly(trace: Trace) -> list[str]:
     has_calls = any(each.title == CALLS_TITLE for each in trace.explanation)
     is_users = (trace.is_own_check or trace.objects_read) and should_fold_steps(trace)
     needs_all_steps = (
@@ -239,6 +259,13 @@ def format_failed_check(trace: Trace, indent: str = "") -> list[str]:
         return []
     evidence = (f"{indent}  {each}" for each in trace.evidence[:MAX_LEADING_LINES])
     return [f"{indent}Failed check:", *evidence]
+
+
+def format_check_and_explanation(trace: Trace, indent: str = "") -> list[str]:
+    """Return the start of a failure's report, which has no steps."""
+    difference, trace = split_off_difference(trace, indent)
+    check = map(escape_output, format_failed_check(trace, indent))
+    return [*difference, *check, *format_explanation(trace, indent)]
 
 
 def has_cause(trace: Trace) -> bool:

@@ -45,9 +45,13 @@ class Unreached(Undecided):
 
 
 class NamedCause(Undecided):
-    """A cause that the warning filter ``ignore:NAME`` accepts, by its ``name``."""
+    """A cause that the warning filter ``ignore:NAME`` accepts, by its ``name``.
+
+    ``problem`` is its text without the advice on that filter.
+    """
 
     name: str
+    problem: str
 
 
 class NothingTested(BadInput, AssertionError):
@@ -104,7 +108,7 @@ def note_call(gaps: Gaps, problem: str, *, is_returned: bool = True) -> bool:
 def show_pass_warnings(machine: MachineClass) -> None:
     """Raise ``NothingTested`` for the ``Undecided`` causes, or else warn of each. Forget them."""
     __tracebackhide__ = True
-    causes = sorted(each for each in causes_of(machine) if not _is_accepted(each))
+    causes = sorted(each for each in causes_of(machine) if not is_accepted(each))
     causes_of(machine).clear()
     if undecided := [each for each in causes if isinstance(each, Undecided)]:
         name, file, line = _test_of(machine)
@@ -120,7 +124,7 @@ def warn_at_test(machine: MachineClass, cause: str) -> None:
     warnings.warn_explicit(f"{name}: {cause}", WeakPassWarning, file, line, machine.__module__)
 
 
-def _is_accepted(cause: str) -> bool:
+def is_accepted(cause: str) -> bool:
     """Return whether the filter that wins among those for the cause's name ignores it.
 
     A filter for every warning, or for a whole category, accepts nothing.

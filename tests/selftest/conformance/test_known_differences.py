@@ -14,6 +14,7 @@ from tests.selftest.conformance.known_differences import (
 )
 from tests.support.real_programs import slow
 from wavetank.selftest.conformance.kubelet.suite import KubeletSuite
+from wavetank.stateful.differences.detected import DETECTED
 from wavetank.stateful.differences.listed import EARLY, FIXED_UPSTREAM, LISTED
 
 FILES = sorted(RECORDED.rglob("*.jsonl.gz"))
@@ -39,7 +40,7 @@ def test_every_cause_describes_both_sides_and_names_existing_recordings():
 
 def test_every_listed_cause_has_its_row_in_the_manual():
     listed = {each["listed"] for each in CAUSES if "listed" in each}
-    assert listed <= {each.name for each in (*LISTED, *EARLY, *FIXED_UPSTREAM)}
+    assert listed <= {each.name for each in (*DETECTED, *LISTED, *EARLY, *FIXED_UPSTREAM)}
 
 
 @pytest.mark.slow

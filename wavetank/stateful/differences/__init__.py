@@ -2,8 +2,8 @@
 
 - ``detected.py``, ``listed.py``: one entry for each, from which ``make docs`` writes the tables.
 - ``entry.py``: what an entry has.
-- ``admission.py``, ``controllers.py``, ``invalid_objects.py``, ``volumes.py``: the detectors.
 - ``history.py``: the finished run that detectors read.
+- The other modules: the detectors.
 
 ``check`` cannot import this package, so its notes are in ``manifests/inventory/differences.py``.
 """

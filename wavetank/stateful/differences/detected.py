@@ -2,7 +2,16 @@
 
 from __future__ import annotations
 
-from wavetank.stateful.differences import admission, controllers, invalid_objects, volumes
+from wavetank.stateful.differences import (
+    admission,
+    controllers,
+    deletions,
+    invalid_objects,
+    jobs,
+    services,
+    stored_data,
+    volumes,
+)
 from wavetank.stateful.differences.entry import Difference
 
 UNDECLARED_OVERLOAD = Difference(
@@ -94,6 +103,81 @@ DETECTED = (
         "Has long hashes and random names",
         "pkg/controller/controller_utils.go",
         controllers.colliding_names,
+    ),
+    Difference(
+        "full-service-range",
+        "Adds Services until over 254 have a cluster IP. The limit is higher if a ServiceCIDR or "
+        "the number of initial Services shows a larger range.",
+        "Assigns the addresses after its /24",
+        "Rejects a Service if the Service CIDR is full",
+        "pkg/registry/core/service",
+        services.full_service_ranges,
+    ),
+    Difference(
+        "held-endpoint-slice",
+        "Deletes an EndpointSlice that has a finalizer",
+        "Replaces the slice",
+        "Writes no slice of that Service while the deleted one exists",
+        "k8s.io/endpointslice",
+        services.held_slices,
+    ),
+    Difference(
+        "truncated-endpoints",
+        "Has a Service whose Endpoints object has over 1,000 addresses",
+        "Keeps all",
+        "Leaves out the rest",
+        "pkg/controller/endpoint/endpoints_controller.go",
+        services.large_endpoints,
+    ),
+    Difference(
+        "inconsistent-job-status",
+        "Has a Job that finishes without having started, or an index that both fails and succeeds",
+        "Writes the Job's status",
+        "Rejects the status, so the Job stalls",
+        "pkg/apis/batch/validation",
+        jobs.rejected_job_statuses,
+    ),
+    Difference(
+        "skipped-midnight",
+        "Runs a CronJob that is due on the day before its time zone skips midnight, and not on "
+        "the day after",
+        "Follows the wall clock",
+        "Also starts a Job on the day after",
+        "robfig/cron",
+        jobs.runs_after_skipped_midnight,
+    ),
+    Difference(
+        "late-dependent",
+        "Creates a dependent a second or more after its owner's foreground deletion has begun",
+        "Deletes the dependent",
+        "Keeps both until the owner or another dependent changes",
+        "pkg/controller/garbagecollector",
+        deletions.late_dependents,
+    ),
+    Difference(
+        "ended-mirror-pod",
+        "Has a static pod that terminates, or an ordinary pod with a static pod's name",
+        "Replaces the terminated mirror pod after a reboot, and replaces the ordinary pod at once",
+        "Keeps the existing Pod object",
+        "pkg/kubelet/kubelet.go",
+        deletions.replaced_mirror_pods,
+    ),
+    Difference(
+        "revision-with-spaces",
+        "Patches a ControllerRevision whose data a library has sent with spaces",
+        "Accepts the patch",
+        "Rejects it",
+        "pkg/apis/apps/validation",
+        stored_data.patched_revisions_with_spaces,
+    ),
+    Difference(
+        "stored-defaults",
+        "Changes or removes a default in the storage schema of a CustomResourceDefinition, while "
+        "an object that was written in another version has that default",
+        "Keeps the former default in the object",
+        "Loses it",
+        "k8s.io/apiextensions-apiserver/pkg/apiserver",
+        stored_data.lost_defaults,
     ),
 )
 """In the order of the manual."""

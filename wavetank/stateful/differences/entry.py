@@ -31,6 +31,7 @@ class Difference:
         """Return what leaves a test undecided, unless the test accepts this difference."""
         cause = NamedCause(f"{problem}. To accept this, add the warning filter ignore:{self.name}")
         cause.name = self.name
+        cause.problem = problem
         return cause
 
     def causes_in(self, history: RunHistory) -> Iterator[NamedCause]:

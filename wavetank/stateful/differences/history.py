@@ -13,6 +13,7 @@ from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.model.apiserver.admission.attributes import AdmissionAttributes
 from wavetank.model.apiserver.custom_resources import custom_kind_in
 from wavetank.model.apiserver.requests import Bind, Delete, Evict, Patch, UpdateStatus
+from wavetank.model.cluster.clients import Call
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.grouping import group_by
@@ -23,6 +24,7 @@ class RunHistory:
 
     - ``initial``: the objects that the test began with, unless an earlier run has checked them.
     - ``run``: the run itself, without which there are no ``events``.
+    - ``all_writes``: each written object, before and after, in order.
     """
 
     def __init__(
@@ -36,8 +38,13 @@ class RunHistory:
         self.start = start
         self.end = end
         self.initial = initial
-        self._all_writes = list(_read_writes(start, end))
-        self._writes = group_by(self._all_writes, lambda write: write[1].kind)
+        self.all_writes = list(_read_writes(start, end))
+        self._writes = group_by(self.all_writes, lambda write: write[1].kind)
+
+    @property
+    def has_http_clients(self) -> bool:
+        """Whether a library has sent a request."""
+        return self._run is not None and any(isinstance(each, Call) for each in self._run.actions)
 
     def writes(self, kind: str) -> Sequence[tuple[Any, Any]]:
         """Return each written object of a kind, before and after. A creation has None before."""
@@ -54,7 +61,7 @@ class RunHistory:
         """
         most = 0
         updated: defaultdict[str, set[str]] = defaultdict(set)
-        for old, new in self._all_writes:
+        for old, new in self.all_writes:
             if new.kind == "Lease":
                 updated.clear()
             elif old is not None:

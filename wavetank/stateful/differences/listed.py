@@ -14,39 +14,12 @@ LISTED = (
         "k8s.io/endpointslice/topologycache",
     ),
     Difference(
-        "ended-mirror-pod",
-        "Has a static pod that terminates, or an ordinary pod with a static pod's name",
-        "Replaces the terminated mirror pod after a reboot, and replaces the ordinary pod at once",
-        "Keeps the existing Pod object",
-        "pkg/kubelet/kubelet.go",
-    ),
-    Difference(
-        "late-dependent",
-        "Creates a dependent during its owner's foreground deletion",
+        "racing-dependent",
+        "Creates a dependent in the second in which its owner's foreground deletion begins, or "
+        "later through a built-in controller with a stale cache",
         "Deletes the dependent",
         "May keep both until the owner or another dependent changes",
         "pkg/controller/garbagecollector",
-    ),
-    Difference(
-        "held-endpoint-slice",
-        "Deletes an EndpointSlice that has a finalizer",
-        "Replaces the slice",
-        "Does not replace the slice while it exists",
-        "k8s.io/endpointslice",
-    ),
-    Difference(
-        "inconsistent-job-status",
-        "Has a Job that finishes without having started, or an index that both fails and succeeds",
-        "Writes the Job's status",
-        "Rejects the status, so the Job stalls",
-        "pkg/apis/batch/validation",
-    ),
-    Difference(
-        "skipped-midnight",
-        "Runs a CronJob on the day before its time zone skips midnight",
-        "Follows the wall clock",
-        "May start a Job on the wrong day",
-        "robfig/cron",
     ),
     Difference(
         "quota-race",
@@ -55,42 +28,6 @@ LISTED = (
         "Has concurrent [workers](kubernetes-model.md#workers), which may divide the quota "
         "differently",
         "pkg/controller/replicaset",
-    ),
-    Difference(
-        "full-service-range",
-        "Adds Services, and ends with over 254",
-        "Assigns the addresses after its /24",
-        "Rejects a Service if the Service CIDR is full",
-        "pkg/registry/core/service",
-    ),
-    Difference(
-        "truncated-endpoints",
-        "Has an Endpoints object with over 1,000 addresses",
-        "Keeps all",
-        "May leave out the rest",
-        "pkg/controller/endpoint/endpoints_controller.go",
-    ),
-    Difference(
-        "default-pull-policy",
-        "Changes a pod's image, and with it the default of an omitted `imagePullPolicy`",
-        "Accepts the update",
-        "Rejects it",
-        "pkg/apis/core/validation",
-    ),
-    Difference(
-        "revision-with-spaces",
-        "Changes a ControllerRevision that no built-in workload owns",
-        "Accepts the change",
-        "Rejects a patch if the data was sent with spaces",
-        "pkg/apis/apps/validation",
-    ),
-    Difference(
-        "stored-defaults",
-        "Changes or removes a default in the storage schema of a CustomResourceDefinition with "
-        "several versions",
-        "Keeps the former defaults in all objects",
-        "Loses them in objects that were written in another version",
-        "k8s.io/apiextensions-apiserver/pkg/apiserver",
     ),
     Difference(
         "first-finalizer",

@@ -39,11 +39,6 @@
   harmless: The model is stricter, and reports the rejection.
   recordings:
     fresh/validation_9127: {LimitRange-1: [6], PersistentVolumeClaim-2: [11], CustomResourceDefinition-1: [50]}
-- kubernetes: Rejects a pod update whose new image changes the default of an omitted `imagePullPolicy`.
-  model: Accepts it.
-  listed: default-pull-policy
-  recordings:
-    updates_1.34: {pods: [3]}
 - kubernetes: Rejects every resize of a pod with pod-level resources, in 1.34.
   model: Rejects one that exceeds them, and so names another field.
   harmless: The model follows 1.36, which enables `InPlacePodLevelResourcesVerticalScaling`.
