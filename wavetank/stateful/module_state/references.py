@@ -104,16 +104,33 @@ def _is_resource(value: Any) -> bool:
     return value.locked() if cls is LockType else issubclass(cls, BufferedConnection)
 
 
-def holds_simulated_task(value: object) -> bool:
-    """Return whether an object holds a started thread that is no real one, or a pending task."""
-    real_threads = sys._current_frames()
+class TaskSearch:
+    """Searches objects for simulated threads and tasks, while those objects do not change.
 
-    def is_running_really(each: Any) -> bool:
-        return issubclass(type(each), Thread) and each.ident in real_threads
+    It does not enter again what a search without a result has seen, since the thousands of entries
+    in a large library's caches lead to the same objects.
+    """
 
-    for each in reachable([value], is_excluded=is_running_really):
-        if issubclass(type(each), Thread) and each.ident and not is_running_really(each):
-            return True
-        if issubclass(type(each), asyncio.Task) and (each.cancelled() or not each.done()):
-            return True
-    return False
+    def __init__(self) -> None:
+        self._real_threads = set(sys._current_frames())
+        self._without_task: dict[int, object] = {}
+
+    def finds_task_in(self, value: object) -> bool:
+        """Return whether it holds a started thread that is no real one, or a pending task."""
+        if id(value) in self._without_task:
+            return False
+        seen = {}
+        for each in reachable([value], is_excluded=self._is_excluded):
+            if issubclass(type(each), Thread) and each.ident and not self._is_running_really(each):
+                return True
+            if issubclass(type(each), asyncio.Task) and (each.cancelled() or not each.done()):
+                return True
+            seen[id(each)] = each
+        self._without_task |= seen
+        return False
+
+    def _is_excluded(self, value: object) -> bool:
+        return id(value) in self._without_task or self._is_running_really(value)
+
+    def _is_running_really(self, value: Any) -> bool:
+        return issubclass(type(value), Thread) and value.ident in self._real_threads

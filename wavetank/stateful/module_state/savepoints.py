@@ -45,7 +45,7 @@ from wavetank.stateful.module_state.packages import (
     is_test_file,
 )
 from wavetank.stateful.module_state.references import (
-    holds_simulated_task,
+    TaskSearch,
     module_of_class,
     package_of_class,
 )
@@ -283,8 +283,9 @@ class ModuleState:
         That excludes a variable for a thread of the run, which a library starts again on demand.
         """
         changes = self._changes(Look.DORMANT_TOO)
+        search = TaskSearch()
         for holder, previous in changes:
-            if tasks := variables_with_tasks(holder, previous):
+            if tasks := variables_with_tasks(holder, previous, search):
                 self._record(holder, previous)
             for each in self._savepoints:
                 if holder in each.contents:
@@ -324,12 +325,12 @@ class ModuleState:
                 self._activate(package)
 
 
-def variables_with_tasks(holder: Holder, earlier: Contents) -> list[Any]:
+def variables_with_tasks(holder: Holder, earlier: Contents, search: TaskSearch) -> list[Any]:
     """Return the keys whose values have changed to one that holds a simulated thread or task."""
     if not isinstance(earlier, dict) or not isinstance(holder.contents, dict):
         return []
     changed = changed_items(earlier, holder.contents)
-    return [key for key, value in changed.items() if holds_simulated_task(value)]
+    return [key for key, value in changed.items() if search.finds_task_in(value)]
 
 
 def set_back(contents: Any, keys: Iterable[Any], earlier: Any) -> None:
@@ -344,9 +345,10 @@ def set_back(contents: Any, keys: Iterable[Any], earlier: Any) -> None:
 def forget_tasks(state: ModuleState, savepoint: Savepoint) -> list[Variable]:
     """Undo each assignment since a savepoint that holds an ended thread. Return the variables."""
     variables = []
+    search = TaskSearch()
     for holder, earlier in list(savepoint.contents.items()):
         variable = state.variable_of(holder)
-        if variable is not None and (keys := variables_with_tasks(holder, earlier)):
+        if variable is not None and (keys := variables_with_tasks(holder, earlier, search)):
             contents = dict(holder.contents)
             set_back(contents, keys, earlier)
             state.write(holder, contents)
