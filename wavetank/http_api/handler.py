@@ -29,6 +29,7 @@ from wavetank.http_api.negotiation import (
     negotiate_format,
 )
 from wavetank.http_api.protobuf import ProtobufDecodeError, decode_protobuf
+from wavetank.http_api.status_form import in_wire_order, is_status
 from wavetank.http_api.tables import to_partial_metadata, to_table
 from wavetank.http_api.tokens import TokenIssuer
 from wavetank.model.api.custom_resources import CustomResourceDefinition
@@ -163,6 +164,8 @@ def _dump_json(data: Any) -> bytes:
 def from_model_response(response: HttpResponse) -> ServerResponse:
     """Convert the model's response to an :class:`ServerResponse` without changing its format."""
     body = b"" if response.body is None else encode_body(response.body)
+    if response.body and is_status(response.body):
+        body += b"\n"
     return ServerResponse(response.code, body, headers=tuple(response.headers.items()))
 
 
@@ -180,7 +183,8 @@ def encode_body(body: FrozenJson) -> bytes:
 
 @lru_cache(maxsize=1024)
 def _encode_cached(body: IdentityKey[FrozenJson]) -> bytes:
-    return _dump_json(thaw(body.it))
+    data = thaw(body.it)
+    return _dump_json(in_wire_order(data) if is_status(data) else data)
 
 
 def handle_request(
