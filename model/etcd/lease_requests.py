@@ -23,7 +23,8 @@ class LeaseGrant:
 
     def sentence(self) -> str:
         """Describe the request, for example ``grant lease 7 with TTL 60 s``."""
-        return f"grant lease {self.id} with TTL {self.ttl} s"
+        lease = f"lease {self.id}" if self.id else "a lease"
+        return f"grant {lease} with TTL {self.ttl} s"
 
 
 @frozen

@@ -86,3 +86,44 @@ def test_a_column_of_the_headline_scrolls_with_the_arrow_keys(opened, tab, width
     tab.keyboard.press("ArrowDown")
     tab.wait_for_function("(column) => document.querySelector(column).scrollTop > 0", arg=column)
     assert selected_step(tab) == 2
+
+
+def test_all_steps_open_and_the_keys_still_select(opened):
+    tab = opened("raft-R31-")
+    last = selected_step(tab)
+    tab.check("#all")
+    assert (tab.locator(".fold").count(), tab.locator(".row").count()) == (0, last + 1)
+    tab.keyboard.press("ArrowUp")
+    assert selected_step(tab) == last - 1
+    tab.uncheck("#all")
+    assert tab.locator(".fold").count()
+
+
+def test_the_keys_go_on_after_a_link_in_the_headline(opened):
+    tab = opened("kube-A1-")
+    tab.locator("#headline p", has_text="Faults:").locator("button").first.click()
+    fault = selected_step(tab)
+    tab.keyboard.press("ArrowUp")
+    assert selected_step(tab) == fault - 1
+
+
+def test_an_address_ends_a_search_that_hides_its_step(opened):
+    tab = opened("kube-A1-")
+    tab.fill("#search", "is violated")
+    tab.evaluate("location.hash = 'step=1'")
+    tab.wait_for_selector("[data-step='1'][aria-current]")
+    assert tab.input_value("#search") == ""
+
+
+def test_abridged_rounds_keep_their_elections(opened):
+    tab = opened("raft-R13-")
+    text = tab.inner_text("#rows")
+    assert all(f"becomes leader in term {term}" in text for term in (13, 16, 19))
+
+
+def test_the_configuration_has_no_python_syntax(opened):
+    tab = opened("kube-I20-")
+    tab.click("#tab-Config")
+    text = tab.inner_text("#panel")
+    assert "kind ReplicaSet, name default/a, propagation Background" in text
+    assert "='" not in text

@@ -2,6 +2,8 @@
 
 import json
 import re
+import zlib
+from base64 import b64decode
 
 import pytest
 
@@ -48,6 +50,20 @@ def test_check_writes_its_findings_with_their_traces(tmp_path):
     assert main([*command, "--no-questions", "--no-patch", "--html", str(page)]) == 1
     shown = [each for each in embedded_report(page)["findings"] if each["trace"]]
     assert any("PodDisruptionBudget" in " ".join(each["lines"]) for each in shown)
+
+
+@pytest.mark.slow
+def test_the_trace_of_each_cell_ends_in_its_violation(tmp_path):
+    service = "{selector: {app: web}, ports: [{port: 80}]}"
+    service = f"apiVersion: v1\nkind: Service\nmetadata: {{name: web}}\nspec: {service}"
+    (tmp_path / "app.yaml").write_text(BLOCKED_DRAIN.partition("---")[0] + "---\n" + service)
+    page = tmp_path / "report.html"
+    command = ["check", str(tmp_path / "app.yaml"), "--steps", "1", "--no-save", "--no-patch"]
+    main([*command, "--html", str(page)])
+    packed = embedded_report(page)["traces"]
+    traces = [json.loads(zlib.decompress(b64decode(each))) for each in packed]
+    assert "requests_succeed" in {each["invariant"] for each in traces}
+    assert all(each["steps"][-1]["broken"] for each in traces)
 
 
 def test_a_bad_path_is_reported_before_the_run(tmp_path, capsys):

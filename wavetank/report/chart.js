@@ -8,6 +8,7 @@ const MAX_EFFECTS = 4;
 const MAX_ADDED = 12; // lost messages, or matches of the search, that are added to a summary
 const MAX_DRAWN_IN_FULL = 4; // key steps
 const WINDOW = 20; // open steps drawn on each side of the selected one
+const STORY_WINDOW = 100; // the same, if they are the calls of a test's clients
 const CAUSE_WEIGHT = 1e6; // more than any lane gets from its events
 const OTHERS = "\0others";
 const TAG_SYMBOLS = { lost: "✕", rejected: "⊘", delayed: "◷", flying: "…", doubled: "×2" };
@@ -16,7 +17,8 @@ const violationsAt = (number) => [
   ...data.violations.filter((each) => each.step === number).map((each) => `✗ ${each.invariant} is violated`),
   ...(data.steps[number].broken ? [`✗ ${data.invariant} ${data.verdict}`] : [])];
 
-const isClientsStep = (step) => data.focused && step.summary.some(([id]) => data.events[id].from?.startsWith("client/"));
+const isOfClient = (id) => [data.events[id].from, data.events[id].to].some((lane) => lane?.startsWith("client/"));
+const isClientsStep = (step) => (data.focused || step.inCall) && step.summary.some(([id]) => isOfClient(id));
 
 function levelOf(number) {
   if (view.levels.has(number)) return view.levels.get(number);
@@ -25,8 +27,8 @@ function levelOf(number) {
 }
 
 // In a long trace of a user's invariant, a step shows its effects, and its arrows only on request.
-const isTerse = (number) => data.focused && data.steps.filter((step) => step.key).length > MAX_DRAWN_IN_FULL
-  && data.steps[number].effects.length > 0 && number !== view.step && !view.levels.has(number) && !byId("all").checked && !view.search;
+const isTerse = (number) => data.focused && !byId("all").checked && !view.search && number !== view.step && !view.levels.has(number)
+  && data.steps[number].effects.length > 0 && !isClientsStep(data.steps[number]) && data.steps.filter((step) => step.key).length > MAX_DRAWN_IN_FULL;
 
 const elapsed = (first, last) => (data.cluster && first > 0 ? data.steps[last].clock - data.steps[first - 1].clock : 0);
 const timeSinceStart = (number) => `${data.steps[number].clock - data.steps[0].clock} s in all`;
@@ -39,6 +41,7 @@ const lostText = (steps) => (steps.some((step) => lostIn(step).length) ? `${coun
 function badgesOf(number) {
   const step = data.steps[number];
   return [...[...new Set(step.faults)].map((fault) => ["fault", `fault: ${fault}`]),
+    ...[...new Set(step.faultsAfter)].map((fault) => ["fault", `then: ${fault}`]),
     ["loss", lostText([step])],
     ["time", elapsed(number, number) > 0 && timeSinceStart(number)],
     ["differs", data.divergence?.[0] === number && "≠ first difference"]].filter(([, text]) => text);
@@ -77,17 +80,20 @@ function planRows() {
   const isFiltered = numbers.length < data.steps.length;
   const open = numbers.filter((n) => isFiltered || levelOf(n) !== CLOSED);
   const nearest = open.findIndex((n) => n >= view.step), centre = nearest < 0 ? open.length : nearest;
-  const near = new Set(open.slice(Math.max(centre - WINDOW, 0), centre + WINDOW));
-  const isShortTrace = !data.focused && data.steps.filter((step) => step.phase === "trace").length <= SHORT_TRACE;
+  const reach = byId("all").checked ? Infinity : open.some((n) => isClientsStep(data.steps[n])) ? STORY_WINDOW : WINDOW;
+  const near = new Set(open.slice(Math.max(centre - reach, 0), centre + reach));
+  const isShortTrace = !data.focused && !data.story && data.steps.filter((step) => step.phase === "trace").length <= SHORT_TRACE;
   const rows = [];
   let hidden = [];
   const flush = () => {
-    if (hidden.length >= MIN_FOLD || (hidden.length > 1 && data.focused)) rows.push({ fold: hidden });
+    if (hidden.length >= MIN_FOLD || (hidden.length > 1 && data.focused) || (hidden.length && data.story)) rows.push({ fold: hidden });
     else rows.push(...hidden.map((number) => ({ number, lines: linesOf(number) })));
     hidden = [];
   };
   for (const number of numbers) {
-    const hasCalls = data.steps[number].calls.length || data.steps[number].lostAfter.length;
+    const { calls, after, faultsAfter, broken } = data.steps[number];
+    if (calls.length) flush(); // they are drawn above a fold too
+    const hasCalls = (calls.length && !data.story) || after.length || faultsAfter || broken;
     const isListed = near.has(number) || view.unfolded.has(number) || view.levels.has(number) || number === view.step || hasCalls;
     if (isListed || (isShortTrace && data.steps[number].phase === "trace")) {
       flush();
@@ -98,12 +104,12 @@ function planRows() {
   return rows;
 }
 
-const lossesAfter = (number) => data.steps[number].lostAfter.map((id) => ({ id }));
+const linesAfter = (number) => data.steps[number].after.map((id) => ({ id }));
 
 // Return the IDs of the lanes to draw, left to right. Those of the cause are drawn even if idle.
 function planLanes(rows) {
   const weight = new Map(data.lanes.filter((lane) => lane.inCause).map((lane) => [lane.id, CAUSE_WEIGHT]));
-  for (const { id, essential, actor } of rows.flatMap((row) => (row.fold ? [] : [...row.lines, ...lossesAfter(row.number)]))) {
+  for (const { id, essential, actor } of rows.flatMap((row) => (row.fold ? [] : [...row.lines, ...linesAfter(row.number)]))) {
     for (const lane of [actor, data.events[id]?.from, data.events[id]?.to].filter(Boolean)) {
       weight.set(lane, (weight.get(lane) || 0) + (essential ? 1000 : lanes.get(lane).named ? 100 : 1));
     }
@@ -159,12 +165,12 @@ function drawStepLine(line, number) {
 const drawCall = (text) => make("div", { class: "phase call" }, text);
 
 function drawLines(lines, number, standings) {
-  const lifelines = columns.map((lane) => make("i", { class: classes("lifeline", standings.get(lane)), style: `left:${xOf(lane)}%` }));
+  const lifelines = columns.map((lane) => make("i", { class: classes("lifeline", data.steps[number].absent?.includes(lane) ? "down" : standings.get(lane)), style: `left:${xOf(lane)}%` }));
   return lines.length && make("div", { class: "lines" }, lifelines, lines.map((line) => drawStepLine(line, number)));
 }
 
-// isNextDrawn: the next row is the next step. The losses then follow its calls, which explain them.
-function drawStep({ number, lines }, standings, isNextDrawn) {
+// areLinesDeferred: what befalls the clients after the step is drawn below the next calls, which explain it.
+function drawStep({ number, lines }, standings, areLinesDeferred) {
   const step = data.steps[number], level = levelOf(number);
   const hasMore = step.count || eventsOf(step).length > step.summary.length;
   const toggle = level === CLOSED && step.summary.length ? ["▸ open", SUMMARY]
@@ -182,7 +188,7 @@ function drawStep({ number, lines }, standings, isNextDrawn) {
   }, title, level !== CLOSED && effects.map((text) => make("div", { class: "effect" }, text)),
   drawLines(lines, number, standings),
   level === SUMMARY && view.flow === null && !isTerse(number) && step.leftOut && make("button", { class: "link left-out", tabindex: "-1", onclick: () => setLevel(number, EXPANDED) }, leftOutText(step)),
-  number === lastStep() && data.finalCalls.map(drawCall), !isNextDrawn && drawLines(lossesAfter(number), number, standings),
+  number === lastStep() && data.finalCalls.map(drawCall), !areLinesDeferred && drawLines(linesAfter(number), number, standings),
   violationsAt(number).map((text) => make("div", { class: "violation" }, text)));
 }
 
@@ -194,7 +200,9 @@ function drawFold(numbers) {
     byId("chart").focus();
   };
   const lost = lostText(numbers.map((number) => data.steps[number]));
-  return make("button", { class: "fold", onclick: unfold }, `▸ ${count(numbers.length, "step")} collapsed (${first} to ${last}) `,
+  const leaseSeconds = numbers.reduce((sum, number) => sum + (data.steps[number].leaseSeconds || 0), 0);
+  return make("button", { class: "fold", onclick: unfold }, `▸ ${count(numbers.length, "step")} collapsed (${first === last ? first : `${first} to ${last}`}) `,
+    leaseSeconds > 0 && make("span", { class: "badge time" }, `${leaseSeconds} s pass for leases`),
     lost && make("span", { class: "badge loss" }, lost), seconds > 0 && make("span", { class: "badge time" }, `${seconds} s pass, ${timeSinceStart(last)}`));
 }
 
@@ -216,9 +224,25 @@ function drawLaneHeads() {
   }));
 }
 
+// With all steps open, the chart is long, and does not depend on which one is selected.
+let drawnView = {};
+function isChartCurrent() {
+  const key = byId("all").checked && JSON.stringify([[...view.levels], view.search, view.flow, byId("chart").clientWidth]);
+  const isCurrent = key && drawnView.key === key && drawnView.data === data;
+  drawnView = { key, data };
+  return isCurrent;
+}
+
 function drawChart() {
+  if (isChartCurrent()) {
+    byId("chart").querySelector("[aria-current]")?.removeAttribute("aria-current");
+    byId("chart").querySelector(`[data-step="${view.step}"]`)?.setAttribute("aria-current", "step");
+    drawLaneHeads();
+    return;
+  }
   const rows = planRows(), standings = new Map(), drawn = [];
   columns = planLanes(rows);
+  const defersLines = (at) => rows[at]?.lines && (rows[at + 1]?.fold?.[0] ?? rows[at + 1]?.number) === rows[at].number + 1 && !data.steps[rows[at].number].broken;
   let applied = 0, phase = "trace";
   for (const [at, row] of rows.entries()) {
     const number = row.fold ? row.fold[0] : row.number, step = data.steps[number];
@@ -226,10 +250,10 @@ function drawChart() {
       for (const [lane, card] of Object.entries(data.steps[applied].now)) standings.set(lane, card && card[0]);
     }
     if (step.phase !== phase) drawn.push(make("div", { class: "phase" }, PHASE_TITLES[step.phase]));
-    if (!row.fold) drawn.push(...step.calls.map(drawCall));
-    if (!row.fold && rows[at - 1]?.number === number - 1) drawn.push(drawLines(lossesAfter(number - 1), number - 1, standings));
+    drawn.push(...step.calls.map(drawCall));
+    if (defersLines(at - 1)) drawn.push(drawLines(linesAfter(number - 1), number - 1, standings));
     phase = step.phase;
-    drawn.push(row.fold ? drawFold(row.fold) : drawStep(row, standings, rows[at + 1]?.number === number + 1));
+    drawn.push(row.fold ? drawFold(row.fold) : drawStep(row, standings, defersLines(at)));
   }
   if (!drawn.length) drawn.push(make("p", { class: "empty" }, "No step matches the search."));
   byId("chart").replaceChildren(make("div", { id: "lanes" }), make("div", { id: "rows" }, drawn));

@@ -14,10 +14,13 @@ from attrs import evolve
 
 from wavetank.core.scene import Arrow, Event, Fate, Lane, MessageKind, Note
 from wavetank.core.traces.trace import CONCURRENT_CLIENT_SUFFIX, LostMessage, MachineRecord
-from wavetank.report.model_views.kube_lanes import is_outside_client
+from wavetank.report.model_views.kube_lanes import USERS_LANE, is_outside_client
 
 if TYPE_CHECKING:
     from wavetank.report.timeline import Timeline
+
+
+TEST_TITLE = "the test"
 
 
 def mark_clients(timeline: Timeline, machine: MachineRecord) -> None:
@@ -29,7 +32,7 @@ def mark_clients(timeline: Timeline, machine: MachineRecord) -> None:
                 names.pop(injected.step + 1, None)
     if machine.has_clients and timeline.scene.cluster is None:
         _name_etcd_clients(timeline, names)
-    elif names:
+    elif timeline.scene.cluster is not None:
         _separate_kubernetes_clients(timeline, names)
     for call in machine.calls:
         for lost in call.lost:
@@ -49,16 +52,42 @@ def _name_etcd_clients(timeline: Timeline, names: dict[int, str]) -> None:
         timeline.lanes[identity] = evolve(lane, title=title)
 
 
+def find_waits(timeline: Timeline, machine: MachineRecord) -> frozenset[int]:
+    """Return the steps without a fault that etcd takes in a test's set-up, or during its calls.
+
+    Any other step was chosen by the search, so it matters.
+    """
+    if timeline.scene.cluster is not None or not getattr(
+        timeline.state.config, "own_clients", False
+    ):
+        return frozenset()
+    return frozenset(
+        number
+        for number, step in enumerate(timeline.steps)
+        if (step.in_call or number <= machine.start) and not step.faults
+    )
+
+
+def lane_of_client(timeline: Timeline, client: str) -> str:
+    """Return the ID of the lane of the client with this name. "" is the test itself."""
+    if client:
+        return _lane_titled(timeline, client)
+    titled = (each.identity for each in timeline.lanes.values() if each.title == TEST_TITLE)
+    return next(titled, "" if timeline.scene.cluster is None else USERS_LANE.identity)
+
+
 def _etcd_client_title(client: str, name: str | None) -> str:
     if client.endswith(CONCURRENT_CLIENT_SUFFIX):
         return name or client.removesuffix(CONCURRENT_CLIENT_SUFFIX)
     if client == "client 1":
-        return "the test"
+        return TEST_TITLE
     return re.sub("^client ", "the test's etcd_client ", client)
 
 
 def _separate_kubernetes_clients(timeline: Timeline, names: dict[int, str]) -> None:
     """Move each request to its client's lane. A response that comes later follows its request."""
+    from wavetank.model.cluster.clients import Call  # slow to import
+
     waiting: defaultdict[tuple[str, ...], list[str]] = defaultdict(list)
 
     def moved(event: Event, client: str) -> Event:
@@ -76,7 +105,8 @@ def _separate_kubernetes_clients(timeline: Timeline, names: dict[int, str]) -> N
     for number, step in enumerate(timeline.steps):
         client = ""
         text = step.text
-        if name := names.get(number):
+        is_of_library = step.in_call and isinstance(step.action, Call)
+        if name := names.get(number, TEST_TITLE if is_of_library else ""):
             client = _lane_titled(timeline, name)
             sender = re.escape(getattr(step.action, "client", "a client"))  # a library's User-Agent
             text = re.sub(f"^(a user|a client|{sender})", name.replace("\\", r"\\"), text)
@@ -110,8 +140,9 @@ def _mark_loss(timeline: Timeline, lost: LostMessage) -> None:
                 return
     text = f"{'reply to' if lost.is_reply else 'request of'} {lost.call}"
     step = timeline.steps[lost.step]
-    arrow = Arrow(lane, lane, text, fate=Fate.LOST)
-    timeline.steps[lost.step] = evolve(step, lost_after=(*step.lost_after, arrow))
+    sender = lane_of_client(timeline, lost.client)
+    arrow = Arrow(sender, sender, text, fate=Fate.LOST)
+    timeline.steps[lost.step] = evolve(step, events_after=(*step.events_after, arrow))
 
 
 def _without_reply(event: Event, client: str) -> Iterator[Event]:

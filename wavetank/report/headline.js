@@ -4,7 +4,7 @@ const MAX_EVIDENCE_LINES = 2;
 const MAX_STEP_LINKS = 4;
 const OPEN_SECTIONS = ["Warning", "Meanwhile", "Fix", "Outage", "Recovery", "Calls"];
 
-const stepLink = (number, text) => make("button", { class: "link", onclick: () => select(number) }, text || `step ${number}`);
+const stepLink = (number, text) => make("button", { class: "link", onclick: () => goTo(number) }, text || `step ${number}`);
 
 function drawEvidence() {
   const past = data.violations.flatMap(({ step, invariant, evidence }, at) => [...(at ? [`${invariant} is violated in step ${step}:`] : []), ...evidence]);
@@ -70,7 +70,7 @@ function drawUnchecked() {
 function drawHeadline() {
   const fact = (name, ...value) => make("p", {}, make("b", {}, name), " ", ...value);
   const [step, buggy, correct] = data.divergence || [];
-  const setting = make("p", {}, make("b", {}, `${data.layer} model: `), data.configuration, `; ${data.length}. `, make("b", {}, "Faults: "), drawStepLinks((each) => each.faults),
+  const setting = make("p", {}, make("b", {}, `${data.layer} model: `), data.configuration, `; ${data.length}. `, make("b", {}, "Faults: "), drawStepLinks(faultsIn),
     data.steps.some((each) => each.operation) && [". ", make("b", {}, "User operations: "), drawStepLinks((each) => (each.operation ? [each.operation] : []))],
     data.level && [". ", make("b", {}, "Level:\u00a0"), data.level]);
   const sections = data.explanation || [];

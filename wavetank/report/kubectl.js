@@ -36,7 +36,7 @@ function drawPodRow([key, [, ready, status, restarts, restartedAt, createdAt, ip
 function drawEventRow([id, [time, step]]) {
   const [, type, reason, object, message] = data.eventRows[id], changed = step === view.step && "changed";
   return [make("tr", { class: changed },
-    make("td", {}, make("button", { class: "link", title: `Go to step ${step}`, onclick: () => select(step) }, ageOf(time))),
+    make("td", {}, make("button", { class: "link", title: `Go to step ${step}`, onclick: () => selectVisibly(step) }, ageOf(time))),
     make("td", { class: type === "Warning" && "abnormal" }, type),
     make("td", { class: reason.length > 20 && "wraps" }, reason), make("td", { class: "wraps" }, object)),
   make("tr", { class: classes("message", changed) }, make("td", { colspan: "4", class: "aside" }, message))];

@@ -22,6 +22,7 @@ const NO_DATA = { steps: [], facts: [], events: [], eventRows: [] };
 let data = NO_DATA;
 let lanes = new Map();
 const lastStep = () => data.steps.length - 1;
+const violatingStep = () => data.steps.findLastIndex((step) => step.broken);
 const laneTitle = (id) => (lanes.has(id) ? lanes.get(id).title : id);
 
 const CLOSED = 0, SUMMARY = 1, EXPANDED = 2;
@@ -66,4 +67,5 @@ function stateAt(part, step) {
 const eventsOf = (step) => [...step.small.flatMap(([, events]) => events), ...step.changes];
 const inFlow = (id) => (data.events[id].flows || []).includes(view.flow);
 const isLost = (id) => data.events[id].fate === "lost";
-const lostIn = (step) => [...eventsOf(step).filter(isLost), ...step.lostAfter];
+const lostIn = (step) => [...eventsOf(step), ...step.after].filter(isLost);
+const faultsIn = (step) => [...step.faults, ...(step.faultsAfter || [])];

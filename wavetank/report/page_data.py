@@ -136,6 +136,7 @@ def describe_outcome(trace: Trace, focus: EventRanker) -> dict[str, Any]:
         "about": _provenance_rows(trace),
         "named": sorted(focus.objects),
         "focused": focus.is_users_check,
+        "story": bool(timeline.waits),
         "wasRead": bool(focus.read),
         "related": sorted(focus.related),
         "legend": timeline.scene.legend,
@@ -347,6 +348,7 @@ class StepEncoder:
         before = self._timeline.steps[number - 1] if number else None
         indexes = {id(event): self._event_index(event) for event in step.events()}
         summary = self._focus.summary(number, self._cause_lanes)
+        failing_step = self._timeline.failing_step
         return {
             "say": step.text,
             "calls": list(step.calls),
@@ -354,7 +356,7 @@ class StepEncoder:
             "phase": step.phase,
             "round": step.round,
             "faults": list(step.faults),
-            "broken": step.violated,
+            "broken": step.violated if failing_step is None else number == failing_step,
             "key": self._focus.is_key(number, summary),
             "summary": [
                 [
@@ -368,9 +370,12 @@ class StepEncoder:
             "count": len(step.small) if step.is_compound and step.action else 0,
             "small": list(_encode_small_steps(step, indexes)),
             "changes": [indexes[id(note)] for note in step.changes],
-            "lostAfter": list(map(self._event_index, step.lost_after)),
+            "after": list(map(self._event_index, step.events_after)),
+            **({"faultsAfter": list(step.faults_after)} if step.faults_after else {}),
+            **({"absent": list(step.absent)} if step.absent else {}),
             "now": self._changed_cards(() if before is None else before.cards, step.cards),
             **self._encode_cluster_changes(before, step),
+            **({"leaseSeconds": _lease_seconds(step)} if self._timeline.waits else {}),
             **(self._kubectl.encode_step(number) if self._kubectl else {}),
         }
 
@@ -484,6 +489,14 @@ class StepEncoder:
             elif name in self._views and self._views[name][0] is old:
                 self._views[name] = plane, self._views[name][1]
         return data
+
+
+def _lease_seconds(step: Step) -> int:
+    """Return the time that passes for etcd's leases in a step. etcd alone has no other clock."""
+    from wavetank.model.etcd.observed import SecondPassed  # slow to import
+
+    observed = (each for transition in step.transitions for each in transition.observed)
+    return sum(each.seconds for each in observed if isinstance(each, SecondPassed))
 
 
 def _operation_label(action: str) -> str:

@@ -11,8 +11,10 @@ from typing import Any, NamedTuple
 from attrs import define, field, frozen
 
 from wavetank.core.secrets.secret_texts import format_json
+from wavetank.core.traces.machines import placeholder_invariant
 from wavetank.core.traces.secret_copies import without_secret_copies
 from wavetank.core.traces.trace import Trace
+from wavetank.invariants.evaluation import Finding
 from wavetank.report.focus import EventRanker
 from wavetank.report.output_file import write_output
 from wavetank.report.page import render_html
@@ -69,6 +71,9 @@ class _PackedTraces:
             self.on_progress(f"report: drawing trace {len(self.packed) + 1:,}")
             drawn = without_secret_copies(trace)
             focus = EventRanker.of(drawn)  # the trace is new, so no replay needs to confirm it
+            if not focus.timeline.findings:  # the claim of a cell is no invariant of the model
+                claim = placeholder_invariant(drawn.invariant)
+                focus.timeline.end_with((Finding(claim, drawn.evidence),))
             data = describe_outcome(drawn, focus) | StepEncoder(focus).encode_from(0)
             self._references[id(trace)] = {"length": data["length"], "packed": len(self.packed)}
             self.packed.append(b64encode(zlib.compress(format_json(data).encode())).decode())

@@ -10,7 +10,7 @@ function eventText(id) {
 
 function stepText(number) {
   const step = data.steps[number];
-  const events = new Set([...eventsOf(step), ...step.summary.map(([id]) => id), ...step.lostAfter]);
+  const events = new Set([...eventsOf(step), ...step.summary.map(([id]) => id), ...step.after]);
   return joined([
     number > 0 && step.phase !== data.steps[number - 1].phase && PHASE_TITLES[step.phase], step.calls,
     String(number), step.say, badgesOf(number).map(([, text]) => text), step.count && count(step.count, "small step"),

@@ -105,11 +105,34 @@ def _format_value(value: Any) -> str:
     if isinstance(value, Enum):
         return str(value.value)
     if isinstance(value, FrozenMap | Mapping):
-        parts = [f"{key} {each}" for key, each in value.items() if each]
+        parts = [f"{key} {_format_part(each)}" for key, each in value.items() if each]
         return ", ".join(parts) or "none"
     if isinstance(value, tuple):
         return "; ".join(first_items([*map(_format_item, value)], MAX_LISTED_OBJECTS)) or "none"
+    if isinstance(value, frozenset):
+        return "; ".join(sorted(map(_format_item, value))) or "none"
+    if attrs.has(type(value)):
+        return _format_record(value)
     return f"{value:,}" if isinstance(value, int) else str(value)
+
+
+def _format_record(record: Any) -> str:
+    """Return the fields that are set, as in ``name web, ports (80; 443)``."""
+    values = ((f, getattr(record, f.name)) for f in attrs.fields(type(record)) if f.repr)
+    parts = (
+        f"{f.name.replace('_', ' ')} {_format_part(value)}"
+        for f, value in values
+        if not _is_default(f, value)
+    )
+    return ", ".join(parts) or "the defaults"
+
+
+def _format_part(value: Any) -> str:
+    text = _format_item(value)
+    is_compound = isinstance(value, FrozenMap | Mapping | tuple | frozenset) or attrs.has(
+        type(value)
+    )
+    return f"({text})" if is_compound and " " in text else text
 
 
 def _format_item(value: Any) -> str:

@@ -6,8 +6,10 @@ let entry = null; // the open finding or cell, in the report of a whole run
 function reveal() {
   const chart = byId("chart"), row = chart.querySelector("[aria-current]");
   if (!row) return;
-  const top = row.offsetTop - byId("lanes").offsetHeight, bottom = row.offsetTop + row.offsetHeight - chart.clientHeight + 4;
-  if (view.step === lastStep() && levelOf(view.step) !== EXPANDED) chart.scrollTop = bottom;
+  let end = row; // what befalls the clients after a step may be below its row
+  while (data.steps[view.step].after.length && end.nextElementSibling?.matches(".call, .lines")) end = end.nextElementSibling;
+  const top = row.offsetTop - byId("lanes").offsetHeight, bottom = end.offsetTop + end.offsetHeight - chart.clientHeight + 4;
+  if ((view.step === lastStep() || view.step === violatingStep()) && levelOf(view.step) !== EXPANDED) chart.scrollTop = bottom;
   else if (chart.scrollTop > top || chart.scrollTop < bottom) chart.scrollTop = chart.scrollTop > top ? top : Math.min(top, bottom);
   // In a small window, the page scrolls too. Of a long step, it shows the part that the chart shows.
   const inner = row.getBoundingClientRect(), outer = chart.getBoundingClientRect();
@@ -40,9 +42,25 @@ function select(number, scroll = true) {
   history.replaceState(null, "", `#${entry ? `finding=${entries.indexOf(entry) + 1}&` : ""}step=${view.step}`);
 }
 
-// Move through the steps that the search or the followed request leaves visible.
+// Return whether the search or the followed request leaves a step visible.
+const isVisible = (n) => (view.flow !== null ? eventsOf(data.steps[n]).some(inFlow) : !view.search || matchesSearch(n));
+
+// Select the step of a link or an address, and end a filter that hides it.
+function selectVisibly(number) {
+  if (!isVisible(Math.min(number, lastStep()))) {
+    view.search = byId("search").value = "";
+    view.flow = null;
+  }
+  select(number);
+}
+
+// The keys then move through the steps, and do not scroll the box that has the link.
+function goTo(number) {
+  selectVisibly(number);
+  byId("chart").focus({ preventScroll: true });
+}
+
 function move(by) {
-  const isVisible = (n) => (view.flow !== null ? eventsOf(data.steps[n]).some(inFlow) : !view.search || matchesSearch(n));
   let target = view.step, left = Math.abs(by);
   for (let n = view.step + Math.sign(by); left && n >= 0 && n <= lastStep(); n += Math.sign(by)) {
     if (isVisible(n)) [target, left] = [n, left - 1];
@@ -115,7 +133,8 @@ async function route() {
     load(wanted);
   }
   drawHeadline();
-  return select(/^\d+$/.test(address.get("step")) ? Number(address.get("step")) : lastStep());
+  if (/^\d+$/.test(address.get("step"))) return selectVisibly(Number(address.get("step")));
+  return selectVisibly(violatingStep() < 0 ? lastStep() : violatingStep());
 }
 
 window.addEventListener("hashchange", route);

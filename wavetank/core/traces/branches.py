@@ -10,7 +10,7 @@ from collections.abc import Iterable
 
 from attrs import evolve
 
-from wavetank.core.traces.trace import Trace
+from wavetank.core.traces.trace import LostMessage, MachineRecord, RuleCall, Trace
 
 BRANCH_DRIVER = "interactive"
 """The driver of the traces that the viewer saves."""
@@ -20,6 +20,40 @@ _UNCONVERGED_KEY = "unconverged"
 _SEPARATOR = ", "
 
 _UNKNOWN_NAME = "the original invariant"
+
+
+def record_up_to(record: MachineRecord | None, step: int) -> MachineRecord | None:
+    """Return what a machine has done before a branch that keeps ``step`` actions, if anything."""
+    calls = () if record is None else [each for each in record.calls if each.start < step]
+    if record is None or not calls:
+        return None
+    return MachineRecord(
+        record.name,
+        record.file,
+        record.start,
+        min(record.stop, step),
+        tuple(_call_up_to(each, step) for each in calls),
+        has_clients=record.has_clients,
+    )
+
+
+def _call_up_to(call: RuleCall, step: int) -> RuleCall:
+    inside = tuple(each for each in call.inside if each.step < step)
+    return evolve(
+        call,
+        arguments=None,
+        stop=min(call.stop, step),
+        inside=inside,
+        affected=call.affected[: len(inside)],
+        clients=tuple((index, name) for index, name in call.clients if index < step),
+        lost=tuple(each for each in call.lost if each.step < step or _is_drawn_in(each, step)),
+        waiting=tuple(each for each in call.waiting if each.step < step),
+    )
+
+
+def _is_drawn_in(lost: LostMessage, step: int) -> bool:
+    """A lost reply is a part of the step that has sent it."""
+    return lost.is_reply and lost.start < lost.step == step
 
 
 def with_unchecked(branch: Trace, tests: Iterable[str], unconverged: Iterable[str]) -> Trace:

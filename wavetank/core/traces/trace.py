@@ -21,6 +21,7 @@ TRACE_VERSION = 17
 
 Format 16 lacks the traces of test functions, and the kills of single clients.
 It lacks injected error statuses and silent watches.
+It also lacks ``affected``, ``waiting``, ``failed_check`` and ``branched_from``.
 Format 15 also stores a renamed invariant under its former name (``former_names``).
 It has the values of a rule's arguments, but not their choices or their origin in a Bundle.
 It does not state the feature gate that a StatefulSet's ``maxUnavailable`` turned on, nor the
@@ -73,6 +74,26 @@ class LostMessage:
 
 
 @frozen
+class WaitingCall:
+    """A request of the user's code that has no result when the run ends.
+
+    ``step`` is the number of the run's actions before it. The rest is as in ``LostMessage``.
+    """
+
+    step: int
+    client: str
+    call: str
+
+
+@frozen
+class FailedCheck:
+    """The user's code has failed after ``step`` actions, in this ``client`` or else in the test."""
+
+    step: int
+    client: str = ""
+
+
+@frozen
 class RuleCall:
     """A call of a user's rule in a Hypothesis machine.
 
@@ -83,6 +104,8 @@ class RuleCall:
     - ``inside``: the faults and interruptions that the search injected while it ran.
     - ``clients``: the index of each action that a client of ``concurrently`` took, and its name.
     - ``lost``: its requests and replies that did not arrive.
+    - ``affected``: for each record ``inside``, its client or "". It is empty if none has a client.
+    - ``waiting``: the requests of its clients that never get a result.
     """
 
     rule: str
@@ -93,6 +116,8 @@ class RuleCall:
     inside: tuple[InjectionRecord, ...] = ()
     clients: tuple[tuple[int, str], ...] = ()
     lost: tuple[LostMessage, ...] = ()
+    affected: tuple[str, ...] = ()
+    waiting: tuple[WaitingCall, ...] = ()
 
 
 @frozen
@@ -114,6 +139,7 @@ class MachineRecord:
     - ``saved_by``: the pytest ID of the test that ran the machine's search.
     - ``needs_test``: what that test does and a replay cannot, such as ``changes Shop.replicas``.
     - ``has_clients``: whether a procedure has called ``concurrently``.
+    - ``failed_check``: where a procedure has failed, if that is known. The run may go on after it.
     """
 
     name: str
@@ -131,6 +157,7 @@ class MachineRecord:
     saved_by: str = ""
     needs_test: str = ""
     has_clients: bool = False
+    failed_check: FailedCheck | None = None
 
 
 FUNCTION_DRIVER = "test function"
@@ -194,6 +221,8 @@ class Trace:
     - ``objects_read``: the objects that a user's invariant read when it failed, such as
       ``Pod default/web-1``.
     - ``explanation``: the sections that every report of the failure begins with, the cause first.
+    - ``branched_from``: for a branch of a machine's trace, that record up to where they part. It
+      only names the clients in a page.
     - ``read_inputs``: its ``inputs`` as a file or a run had them, ``()`` if they do not match the
       file's checksum, or None. It is not saved.
     """
@@ -215,6 +244,7 @@ class Trace:
     machine: MachineRecord | None = None
     objects_read: tuple[str, ...] = ()
     explanation: tuple[Section, ...] = field(default=(), kw_only=True)
+    branched_from: MachineRecord | None = field(default=None, kw_only=True)
     read_inputs: object = field(default=None, kw_only=True, eq=False, repr=False)
 
     @property

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable, Iterator
 from attrs import evolve, frozen
 
 from wavetank.core.scene import Arrow, Event, Fate, Lane, MessageKind, Note
-from wavetank.model.etcd.call import InFlightCall
+from wavetank.model.etcd.call import INTERNAL_CLIENT_NAME, InFlightCall
 from wavetank.model.etcd.cluster import EtcdState
 from wavetank.model.etcd.observed import (
     Executed,
@@ -23,9 +23,10 @@ from wavetank.model.etcd.observed import (
 from wavetank.model.etcd.requests import Refused, Reply, Request
 from wavetank.model.interface import Action, Observation, Transition
 from wavetank.model.raft.group.group import RaftGroup
-from wavetank.model.raft.group.observed import Committed
+from wavetank.model.raft.group.observed import BecameLeader, Committed
 from wavetank.model.raft.log import Entry
 from wavetank.model.raft.message import MessageType
+from wavetank.model.raft.node import Role
 from wavetank.model.semantic_types import Index
 from wavetank.report.model_views.raft import (
     discarded_entry_warnings,
@@ -139,6 +140,18 @@ class EtcdEventBuilder:
         return Arrow(
             member_lane(watch.server).identity, client, text, fate=fate, traffic=MessageKind.WATCH
         )
+
+
+def notes_for_clients(done: Transition[EtcdState]) -> Iterator[Note]:
+    """Yield an election, and a request of etcd's own that its leader applies, such as an expiry."""
+    for each in done.observed:
+        if isinstance(each, BecameLeader):
+            yield Note(observed_member_lane(each), each.sentence())
+        elif isinstance(each, Executed) and each.request.client == INTERNAL_CLIENT_NAME:
+            node = done.state.group.node(each.server)
+            if node is not None and node.role is Role.LEADER:
+                text = f"{each.request.id}: revision {each.store.revision}"
+                yield Note(observed_member_lane(each), text, warning=True)
 
 
 def _call_ids_in_entries(entries: Iterable[Entry | None]) -> tuple[str, ...]:

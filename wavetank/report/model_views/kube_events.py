@@ -39,6 +39,7 @@ from wavetank.model.fault_impact import impact_of, stops
 from wavetank.model.grouping import group_pairs
 from wavetank.model.interface import Action, Observation, Transition
 from wavetank.model.semantic_types import ProcessName
+from wavetank.report.model_views.api_values import describe_contents
 from wavetank.report.model_views.caches import (
     stale_informer_objects,
     stale_watch_cache_objects,
@@ -50,7 +51,12 @@ from wavetank.report.model_views.kube_lanes import (
     process_lane,
     server_lane,
 )
-from wavetank.report.model_views.objects import describe_changes, object_name, summarize_main_fields
+from wavetank.report.model_views.objects import (
+    describe_changes,
+    manifest_of,
+    object_name,
+    summarize_main_fields,
+)
 from wavetank.report.model_views.objects import without_default_namespace as short
 
 MAX_STALE_OBJECTS_SHOWN = 8
@@ -294,7 +300,8 @@ class _StepEventCollector:
         if write.verb == "updated":
             detail = describe_changes(write.before, write.obj)
         elif write.verb == "created":
-            detail = ", ".join(filter(None, (write.uid, summarize_main_fields(write.obj))))
+            fields = summarize_main_fields(write.obj) or describe_contents(manifest_of(write.obj))
+            detail = ", ".join(filter(None, (write.uid, fields)))
         else:
             detail = f"{write.uid} removed"
         is_direct = self.before.etcd is None and process == sender

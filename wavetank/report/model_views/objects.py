@@ -21,6 +21,7 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.api.service import EndpointSlice, Service
 from wavetank.model.api.stateful_set import StatefulSet
+from wavetank.model.api.times import format_time
 from wavetank.model.api.workloads import Deployment, ReplicaSet
 from wavetank.model.identity_cache import memoize_recent_calls
 
@@ -83,7 +84,11 @@ _MAX_MANIFESTS_CACHED = 4096
 @memoize_recent_calls(_MAX_MANIFESTS_CACHED)
 def manifest_of(obj: Any) -> dict[str, Any]:
     """Return the object as JSON data, which is cached and must not be modified."""
-    return encode_object(obj)
+    data = encode_object(obj)
+    if data.get("metadata", {}).get("creationTimestamp"):  # a client may spell it differently
+        created = format_time(obj.metadata.creation_timestamp)
+        return data | {"metadata": data["metadata"] | {"creationTimestamp": created}}
+    return data
 
 
 MAX_FIELDS_SHOWN = 3
@@ -100,6 +105,7 @@ _BOOKKEEPING_FIELDS = (
     "deletionGracePeriodSeconds",
     "fullyLabeledReplicas",
 )
+_LEASE_TIMES = ("spec.acquireTime", "spec.renewTime")
 _SIMULATED_TIME = re.compile(r"1970-01-0[1-9]T[01]\d:[0-5]\d:[0-5]\d(\.\d+)?Z")
 _LIST_MERGE_KEYS = ("type", "name", "key")
 
@@ -115,9 +121,10 @@ def describe_changes(before: Any, after: Any) -> str:
             each[0].startswith("status"),
             each[0].startswith("metadata.annotations"),
             "[" in each[0],
+            each[0] in _LEASE_TIMES,
         ),
     )
-    changes = [each for each in changes if each[0] != "metadata.resourceVersion"]
+    changes = [each for each in changes if _is_change(*each)]
     major = [each for each in changes if not _is_bookkeeping(*each)] or changes
     major = [each for each in major if "containerStatuses" not in each[0]] or major
     parts = [
@@ -131,8 +138,22 @@ def describe_changes(before: Any, after: Any) -> str:
     return "; ".join(parts)
 
 
+def _is_change(path: str, was: Any, now: Any) -> bool:
+    """Each write changes the version, and a client may spell a time in its own way."""
+    if path == "metadata.resourceVersion":
+        return False
+    try:
+        return "Time" not in path or datetime.fromisoformat(was) != datetime.fromisoformat(now)
+    except TypeError, ValueError:
+        return True
+
+
 def _is_bookkeeping(path: str, was: Any, now: Any) -> bool:
     """Return whether a change only accompanies another, such as that of Ready or ``nodeName``."""
+    if path.startswith("metadata.managedFields"):
+        return True
+    if path in _LEASE_TIMES:
+        return False
     if path.endswith("Pressure]"):
         return "True" not in (was, now)
     return path.endswith(_BOOKKEEPING_FIELDS) or (path.endswith("[PodScheduled]") and now == "True")

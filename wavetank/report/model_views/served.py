@@ -8,6 +8,7 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.core.scene import Arrow, Event, Fate, MessageKind
+from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.kind_table import KINDS
 from wavetank.model.apiserver.watching import WatchEvent
 from wavetank.model.cluster.clients import (
@@ -20,7 +21,13 @@ from wavetank.model.cluster.clients import (
     open_client_watches,
 )
 from wavetank.model.cluster.cluster import CLIENTS_PROCESS, ControlPlane
+from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.interface import Action, Transition
+from wavetank.report.model_views.api_values import (
+    describe_request_values,
+    describe_response_values,
+    describe_values,
+)
 from wavetank.report.model_views.kube import SCENE as KUBE
 from wavetank.report.model_views.kube_events import format_http_status, kube_events
 from wavetank.report.model_views.kube_lanes import process_lane, server_lane
@@ -65,7 +72,14 @@ def _watch_arrow(server: str, event: WatchEvent) -> Arrow:
     kind = data.get("kind", "")
     name = f"{kind if kind in KINDS else f'{kind}.{group}'} {key}"
     label = f"{event.type} {short(name)}"
-    return Arrow(server, EXTERNAL_CLIENTS_ID, label, traffic=MessageKind.WATCH, about=(name,))
+    return Arrow(
+        server,
+        EXTERNAL_CLIENTS_ID,
+        label,
+        traffic=MessageKind.WATCH,
+        detail=describe_values(thaw(data)),
+        about=(name,),
+    )
 
 
 def client_events(
@@ -80,7 +94,8 @@ def client_events(
         getattr(action, "server", "") or plane.connections[CLIENTS_PROCESS]
     ).identity
     if client_arrow is not None and isinstance(action, Call):
-        yield evolve(client_arrow, traffic=MessageKind.REQUEST)
+        values = describe_request_values(action.request)
+        yield evolve(client_arrow, traffic=MessageKind.REQUEST, detail=values)
     others = (
         each for each in done.observed if not isinstance(each, Responded | WatchEventsDelivered)
     )
@@ -92,13 +107,22 @@ def client_events(
         elif isinstance(each, Responded):
             code = each.response.code
             fate = Fate.DELIVERED if code < 400 else Fate.REJECTED
+            is_no_op = _is_no_op(action, done, each)
             yield Arrow(
                 server,
                 EXTERNAL_CLIENTS_ID,
-                format_http_status(code),
+                format_http_status(code) + (", nothing changed" if is_no_op else ""),
                 fate=fate,
                 traffic=MessageKind.RESPONSE,
+                detail=describe_response_values(each.response),
             )
+
+
+def _is_no_op(action: Action, done: Transition[Any], responded: Responded) -> bool:
+    """Return whether an update has succeeded in the step that sent it, and without a write."""
+    is_update = isinstance(action, Call) and action.method in ("PUT", "PATCH")
+    has_written = any(isinstance(each, ApiEvent) for each in done.observed)
+    return is_update and responded.response.ok and not has_written
 
 
 def served_events(

@@ -15,7 +15,12 @@ from wavetank.core.errors import BadInput
 from wavetank.core.extensions import loaded_extensions
 from wavetank.core.runs.run import Run, state_digests
 from wavetank.core.runs.step_failures import NO_STEP_RAISES, STEP_ERRORS, running_step
-from wavetank.core.traces.branches import BRANCH_DRIVER, unconverged_invariants, with_unchecked
+from wavetank.core.traces.branches import (
+    BRANCH_DRIVER,
+    record_up_to,
+    unconverged_invariants,
+    with_unchecked,
+)
 from wavetank.core.traces.drift import SkippedStep
 from wavetank.core.traces.record import build_trace, describe_provenance
 from wavetank.core.traces.replay import defect_of, replay_steps
@@ -201,14 +206,14 @@ class InteractiveSession:
 
     def _truncate_after(self, at: int) -> int:
         """Remove the steps after ``at``, and return the first step that the page must reload."""
-        had_outcome = self.trace.verdict != "held"
+        is_changed = self.trace.verdict != "held" or bool(self.timeline.steps[at].events_after)
         self.timeline.truncate(at)
         self._checks.truncate(at)
         self.trace = self._held_trace(at)
         self._replayed = {}
         if self._focus.divergence and self._focus.divergence.step > at:
             self._focus.divergence = None
-        return at if had_outcome else at + 1
+        return at if is_changed else at + 1
 
     def _held_trace(self, at: int) -> Trace:
         """Return the actions up to step ``at`` as a trace with the verdict ``held``."""
@@ -220,6 +225,7 @@ class InteractiveSession:
             start,
             actions=tuple(filter(None, actions)),
             made_by=describe_provenance(loaded_extensions()),
+            branched_from=record_up_to(self.trace.machine or self.trace.branched_from, at),
         )
 
     def _finish(self, first: int, run: Run[Any], message: str = "") -> dict[str, Any]:
@@ -227,12 +233,16 @@ class InteractiveSession:
         self.timeline.end_with(run.findings)
         if run.findings:
             found = build_trace(run, defect_of(self.trace), BRANCH_DRIVER, None, digested=False)
-            self.trace = evolve(found, manifests=self.trace.manifests)
+            self.trace = self._as_branch(found)
             self._rank_events()
             first, message = 0, f"{found.invariant} is violated."
         else:
             self.trace = self._held_trace(self.last)
         return self._page_update(first, message)
+
+    def _as_branch(self, found: Trace) -> Trace:
+        """Add what the trace of a run cannot know: its manifests, and the names of its clients."""
+        return evolve(found, manifests=self.trace.manifests, branched_from=self.trace.branched_from)
 
     def _page_update(self, first: int, message: str = "", at: int | None = None) -> dict[str, Any]:
         """The page selects step ``at``, by default the last one."""
@@ -328,7 +338,7 @@ class InteractiveSession:
         note = ""
         if trace.verdict == "held" and (violating := self._checks.at(self.last).violating):
             found = build_trace(violating[0], defect_of(trace), BRANCH_DRIVER, None, digested=False)
-            trace = evolve(found, actions=trace.actions, manifests=trace.manifests)
+            trace = evolve(self._as_branch(found), actions=trace.actions)
             note = f". A replay ends at the violation in step {len(found.actions)}."
         if not trace.digests:
             taken = (each for each in trace.actions if not isinstance(each, SkippedStep))

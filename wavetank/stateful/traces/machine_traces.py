@@ -67,6 +67,7 @@ from wavetank.stateful.execution.scripts import EntryActionSpan, MachineFailure,
 from wavetank.stateful.hypothesis_api.draws import describe_arguments
 from wavetank.stateful.options.accepted_findings import ACCEPT_TITLE, describe_how_to_accept
 from wavetank.stateful.options.definitions import definitions_of
+from wavetank.stateful.traces.client_events import affected_clients, failed_check, waiting_calls
 from wavetank.stateful.traces.injections import (
     INSIDE_TITLE,
     with_calls,
@@ -228,6 +229,7 @@ def _build_trace(
     )
     ends_in_teardown = failure.ends and not failure.is_built_in
     actions = tuple(run.actions[: record.stop] if ends_in_teardown else run.actions)
+    record = evolve(record, failed_check=failed_check(failure, len(actions)))
     if run.model.name.startswith("served"):  # a library must read back what it has written
         actions = redact_requests(actions)
     options = definitions_of(failure.machine).rule_options.get(failure.name)
@@ -403,4 +405,16 @@ def _record_call(span: EntryActionSpan, home: str) -> RuleCall:
         )
         for step, e, is_reply in log.losses
     )
-    return RuleCall(call.rule, text, arguments, span.start, span.stop, inside, clients, lost)
+    waiting = tuple(waiting_calls(log))
+    return RuleCall(
+        call.rule,
+        text,
+        arguments,
+        span.start,
+        span.stop,
+        inside,
+        clients,
+        lost,
+        affected_clients(log),
+        waiting,
+    )

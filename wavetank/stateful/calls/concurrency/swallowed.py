@@ -20,6 +20,7 @@ from wavetank.stateful.calls.concurrency.catchers import (
     is_lost,
 )
 from wavetank.stateful.calls.concurrency.uncaught import AsyncioTasks
+from wavetank.stateful.calls.failure_moments import note_moment
 from wavetank.stateful.claims.own_invariants import is_failed_assertion
 
 _IMMUTABLE_TYPE = 1 << 8
@@ -96,6 +97,7 @@ class FailedAssertions:
         failure = _Failure(error, stack, "" if position is None else _file_of(stack, position))
         self._failures[id(error)] = failure
         self._new.append(failure)
+        note_moment(error, self._tasks.rule_run)
 
     def swallowed_for_good(self) -> BaseException | None:
         """Return one that a library has caught, and that is not on its way to the user's code."""

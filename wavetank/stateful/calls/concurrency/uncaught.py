@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from wavetank.core.interception.patches import Patches
 from wavetank.core.modules.frames import module_of, package_of
 from wavetank.stateful.calls.failure_kinds import is_test_failure
+from wavetank.stateful.calls.failure_moments import note_moment
 from wavetank.stateful.calls.unwinding import Unwind
 from wavetank.stateful.user_code.call_sites import is_users_file
 from wavetank.stateful.user_code.statements import drops_result
@@ -62,7 +63,7 @@ class AsyncioTasks:
     """The tasks of one process, and the errors with which they have ended while ``counts()``."""
 
     def __init__(self, patches: Patches, rule_run: RuleRun, counts: Callable[[], bool]) -> None:
-        self._rule_run = rule_run
+        self.rule_run = rule_run
         self._counts = counts
         self._tasks: dict[asyncio.Task[Any], _Creation] = {}
         self._failed: list[asyncio.Task[Any]] = []
@@ -76,7 +77,7 @@ class AsyncioTasks:
         receiver = next((each for each in frames if not _only_returns_task(each)), caller)
         creator = next((each for each in frames if package_of(each) != "asyncio"), caller)
         is_users = is_users_file(creator.f_code.co_filename)
-        thread = self._rule_run.scheduler.present
+        thread = self.rule_run.scheduler.present
         self._tasks[task] = _Creation(thread, is_result_used(receiver), is_users)
         task.add_done_callback(self._note_end)
 
@@ -86,6 +87,7 @@ class AsyncioTasks:
             return
         if isinstance(error, Exception) or is_test_failure(error):
             self._failed.append(task)
+            note_moment(error, self.rule_run)
 
     def _cancel(self, real: Any, task: asyncio.Task[Any], *arguments: Any, **options: Any) -> Any:
         """The real method marks the exception of a task that has ended as retrieved."""
@@ -118,12 +120,12 @@ class AsyncioTasks:
 
     @property
     def _has_killed(self) -> bool:
-        return self._rule_run.injector.has_killed
+        return self.rule_run.injector.has_killed
 
     def _may_be_awaited(self, task: asyncio.Task[Any]) -> bool:
         """Return whether the code that has the task was ended from outside."""
         creation = self._tasks[task]
-        is_ended = creation.thread.is_ending or self._rule_run.is_stopped
+        is_ended = creation.thread.is_ending or self.rule_run.is_stopped
         return creation.is_kept and (is_ended or task.get_loop().is_running())
 
     def take_failure(self) -> BaseException | None:
@@ -150,11 +152,11 @@ class AsyncioTasks:
         is_uncertain = ending is None and self._may_be_awaited(task)
         if is_uncertain and self._has_killed:  # the run without the kill decides
             return False
-        if not fails_test(error, "task", self._rule_run):
+        if not fails_test(error, "task", self.rule_run):
             return False
         entries = list(walk_tb(error.__traceback__))
         if is_uncertain and entries:
-            _warn(error, "a task, not awaited so far,", entries, self._rule_run)
+            _warn(error, "a task, not awaited so far,", entries, self.rule_run)
         return not is_uncertain
 
 
