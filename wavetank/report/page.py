@@ -47,6 +47,7 @@ def write_page(trace: Trace, path: Path) -> None:
 
 SCRIPTS = (
     "page.js",
+    "rows.js",
     "chart.js",
     "search.js",
     "yaml.js",
