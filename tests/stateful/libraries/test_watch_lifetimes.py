@@ -12,7 +12,9 @@ from urllib.parse import urlsplit
 
 import aiohttp
 import grpc
+import httpx2
 import pytest
+import urllib3
 from aetcd import rpc
 from kubernetes import client, config, watch
 from urllib3.exceptions import HTTPError
@@ -80,6 +82,28 @@ def test_another_thread_stops_a_watch():
         return round(time.monotonic() - began)
 
     assert once(go, Empty) == 0
+
+
+def test_no_pool_reuses_the_connection_of_a_watch_that_has_ended():
+    def go(self):
+        async def write_asynchronously():
+            async with aiohttp.ClientSession() as session, httpx2.AsyncClient() as other:
+                await (await session.get(watched)).read()
+                codes.append((await session.post(url, json=config_map("c"))).status)
+                await other.get(watched)
+                codes.append((await other.post(url, json=config_map("d"))).status_code)
+
+        url = self.api_url + CONFIG_MAPS
+        watched = f"{url}?watch=true&timeoutSeconds=1"
+        with urllib3.PoolManager(retries=False) as pool, httpx2.Client() as other:
+            pool.request("GET", watched)
+            codes = [pool.request("POST", url, json=config_map("a")).status]
+            other.get(watched)
+            codes.append(other.post(url, json=config_map("b")).status_code)
+        asyncio.run(write_asynchronously())
+        return codes
+
+    assert once(go, Empty) == [201] * 4
 
 
 def test_a_watch_gets_a_bookmark_each_minute_and_at_its_end():
@@ -198,7 +222,7 @@ def test_a_read_timeout_notices_it():
     assert "silent watches at 1 injection point" in summary
 
 
-def test_only_a_test_with_a_watch_is_told_that_silence_was_not_tried():
+def test_only_a_test_with_a_watch_lists_silence_as_not_tried():
     def untried(go, **options):
         lines = summary_of(go, Empty, **options).splitlines()
         return "silent watches" in next(each for each in lines if "not tried:" in each)
