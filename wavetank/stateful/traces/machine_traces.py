@@ -27,7 +27,6 @@ from wavetank.core.traces.machines import INSTANCE_CLAIM_PREFIX, source_file
 from wavetank.core.traces.objects_read import Reads, code_name, recording_reads
 from wavetank.core.traces.record import describe_provenance, repeat_with_reads
 from wavetank.core.traces.secret_copies import without_secret_copies
-from wavetank.core.traces.secrets import redact_requests
 from wavetank.core.traces.trace import (
     CAUSE_TITLE,
     CIRCUMSTANCES_TITLE,
@@ -73,6 +72,7 @@ from wavetank.stateful.traces.injections import (
     with_calls,
     with_injections,
 )
+from wavetank.stateful.traces.met_differences import with_differences
 from wavetank.stateful.traces.notes import NOTES_TITLE, format_notes, recording_notes
 from wavetank.stateful.traces.open_faults import fixed_faults
 from wavetank.stateful.traces.races import name_of_client
@@ -230,8 +230,6 @@ def _build_trace(
     ends_in_teardown = failure.ends and not failure.is_built_in
     actions = tuple(run.actions[: record.stop] if ends_in_teardown else run.actions)
     record = evolve(record, failed_check=failed_check(failure, len(actions)))
-    if run.model.name.startswith("served"):  # a library must read back what it has written
-        actions = redact_requests(actions)
     options = definitions_of(failure.machine).rule_options.get(failure.name)
     is_long = options is not None and options.is_procedure and len(actions) > MAX_DIGESTED_ACTIONS
     trace = Trace(
@@ -255,9 +253,10 @@ def _build_trace(
     trace = with_section(trace, RECOVERY_TITLE, describe_recovery(run))
     claim = deadline_key(failure.name, failed_subject(failure.error) or "")
     entries = failure.outages.entries_for(claim) if failure.outages else ()
-    return with_section(
+    trace = with_section(
         trace, ACCEPT_TITLE, map(detail, describe_how_to_accept(failure.options, entries))
     )
+    return with_differences(trace, failure)
 
 
 def _why_test_is_needed(failure: MachineFailure) -> str:
@@ -296,7 +295,8 @@ def present_explanation(failure: MachineFailure, trace: Trace) -> tuple[Section,
         trace = evolve(trace, explanation=cause)
     for section in (each for each in cause if each in saved):  # a file has no brief forms
         trace = with_section(trace, section.title, section.lines)
-    return with_section(with_calls(trace, failure), NOTES_TITLE, notes).explanation
+    trace = with_section(with_calls(trace, failure), NOTES_TITLE, notes)
+    return with_differences(trace, failure).explanation
 
 
 def _as_saved(trace: Trace, config: Any) -> Trace:
