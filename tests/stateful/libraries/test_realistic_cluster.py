@@ -208,6 +208,22 @@ def test_a_pod_in_a_new_namespace_gets_its_token_and_runs():
     assert once(go, Empty) == "Running"
 
 
+def test_a_claim_gets_the_default_class_and_a_pod_waits_for_its_claim():
+    def go(self):
+        volumes = [{"name": "d", "persistentVolumeClaim": {"claimName": "data"}}]
+        self.send("POST", PODS, pod("p", volumes=volumes))
+        time.sleep(30)
+        assert self.state.get("Pod", "p").status.phase == "Pending"
+        spec = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+        claims = f"{CORE}/persistentvolumeclaims"
+        self.send("POST", claims, {"metadata": {"name": "data"}, "spec": spec})
+        time.sleep(60)
+        assert self.send("GET", f"{claims}/data")[1]["status"]["phase"] == "Bound"
+        return self.state.get("Pod", "p").status.phase
+
+    assert once(go, Empty) == "Running"
+
+
 def test_an_object_that_is_too_large_for_etcd_is_refused():
     def go(self):
         def site(size):

@@ -10,10 +10,12 @@ from wavetank.core.variants.control_plane import with_control_plane
 from wavetank.core.variants.restrictions import cluster_config, with_cluster_config
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.configuration import ManifestModel
-from wavetank.manifests.inventory.further_parts import ALL_PARTS
+from wavetank.manifests.inventory.further_parts import ALL_PARTS, has_fixed_parts
+from wavetank.manifests.inventory.placeholders import DEFAULT_STORAGE_CLASS, as_placeholder
 from wavetank.manifests.inventory.zone_nodes import with_zone_nodes
 from wavetank.model.assembled.served_cluster import realistic_config
 from wavetank.model.cluster.config import KubeConfig
+from wavetank.model.cluster.initial_state import is_pvc_binding_enabled
 from wavetank.model.cluster.present_rules import with_present_rules
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.search.assumptions.assumptions import AssumptionSpace
@@ -82,6 +84,9 @@ class ClusterDefaults:
         if cluster is None or not self.realistic:
             return config
         cluster = realistic_config(cluster)
+        if not (has_fixed_parts(cluster) or is_pvc_binding_enabled(cluster)):  # for its claims
+            default_class = as_placeholder(DEFAULT_STORAGE_CLASS)
+            cluster = evolve(cluster, assumed_objects=(*cluster.assumed_objects, default_class))
         return cluster if isinstance(config, KubeConfig) else evolve(config, kube=cluster)
 
     def with_control_plane(self, config: Any, topology: object) -> Any:
