@@ -69,6 +69,19 @@ def test_arrows_carry_their_values(opened):
     assert "→ client 1 (add_one): 200 OK" in label
 
 
+def test_the_events_of_a_watch_go_to_the_lane_that_opened_it(opened):
+    def go(self):
+        version = self.prepare()
+        self.write("1")
+        self.write("2")
+        assert not list(self.watch(version, seconds=1))
+
+    tab = opened(saved_failure(go, Kube))
+    assert "watch #1 of the test opens" in notes_in_lane(tab, "the test")
+    events = tab.locator(".line:has(.wire.watch) .label", has_text="→ the test").all_text_contents()
+    assert [each.rpartition("data=")[2] for each in events] == ['{"n": "1"}', '{"n": "2"}']
+
+
 def test_no_arrow_carries_a_secret():
     secrets = "/api/v1/namespaces/default/secrets"
 

@@ -40,6 +40,12 @@ def mark_clients(timeline: Timeline, machine: MachineRecord) -> None:
                 _mark_loss(timeline, lost)
 
 
+def is_of_client(event: Event) -> bool:
+    """Return whether an event is in the lane of a client of etcd, or of a procedure."""
+    lanes = (event.source, event.target) if isinstance(event, Arrow) else (event.lane,)
+    return any(each.startswith("client/") for each in lanes)
+
+
 def _name_etcd_clients(timeline: Timeline, names: dict[int, str]) -> None:
     """Each task is a client of the model already. An older trace lacks its function's name."""
     titles: dict[str, str] = {}
@@ -70,8 +76,8 @@ def find_waits(timeline: Timeline, machine: MachineRecord) -> frozenset[int]:
 
 def lane_of_client(timeline: Timeline, client: str) -> str:
     """Return the ID of the lane of the client with this name. "" is the test itself."""
-    if client:
-        return _lane_titled(timeline, client)
+    if client or timeline.model.name.startswith("served"):
+        return _lane_titled(timeline, client or TEST_TITLE)
     titled = (each.identity for each in timeline.lanes.values() if each.title == TEST_TITLE)
     return next(titled, "" if timeline.scene.cluster is None else USERS_LANE.identity)
 
@@ -86,13 +92,23 @@ def _etcd_client_title(client: str, name: str | None) -> str:
 
 def _separate_kubernetes_clients(timeline: Timeline, names: dict[int, str]) -> None:
     """Move each request to its client's lane. A response that comes later follows its request."""
-    from wavetank.model.cluster.clients import Call  # slow to import
+    from wavetank.model.cluster.clients import Call, OfWatch, WatchOpened  # slow to import
 
     waiting: defaultdict[tuple[str, ...], list[str]] = defaultdict(list)
+    watchers: dict[str, str] = {}
+
+    def with_watchers(text: str) -> str:
+        """A watch is named after its library's User-Agent, and has a number."""
+        for watch, name in watchers.items():
+            text = text.replace(f"watch {watch} ", f"watch #{watch.rpartition('#')[2]} of {name} ")
+        return text
 
     def moved(event: Event, client: str) -> Event:
         if isinstance(event, Note):
-            return event
+            message = with_watchers(event.message)
+            return (
+                event if message == event.message else evolve(event, lane=client, message=message)
+            )
         if is_outside_client(event.source):
             event = evolve(event, source=client or event.source)
             if not event.reply and event.fate is not Fate.FLYING:
@@ -105,9 +121,16 @@ def _separate_kubernetes_clients(timeline: Timeline, names: dict[int, str]) -> N
     for number, step in enumerate(timeline.steps):
         client = ""
         text = step.text
-        is_of_library = step.in_call and isinstance(step.action, Call)
-        if name := names.get(number, TEST_TITLE if is_of_library else ""):
+        name = names.get(number, "")
+        if isinstance(step.action, OfWatch):
+            name = watchers.get(step.action.watch, name)
+        elif step.in_call and isinstance(step.action, Call):
+            name = name or TEST_TITLE
+        if name:
             client = _lane_titled(timeline, name)
+            observed = (each for transition in step.transitions for each in transition.observed)
+            watchers |= {each.watch: name for each in observed if isinstance(each, WatchOpened)}
+            text = with_watchers(text)
             sender = re.escape(getattr(step.action, "client", "a client"))  # a library's User-Agent
             text = re.sub(f"^(a user|a client|{sender})", name.replace("\\", r"\\"), text)
         small = (evolve(s, events=tuple(moved(e, client) for e in s.events)) for s in step.small)
