@@ -5,7 +5,7 @@ from http.client import HTTPException
 
 import pytest
 
-from tests.stateful.concurrency.machines import failure_of, once, replays, summary_of
+from tests.stateful.concurrency.machines import failure_of, once, replays
 from tests.stateful.libraries.machines import Kube, open_response
 from wavetank import Behaviour, KubeConfig
 
@@ -40,6 +40,8 @@ class Launcher(Kube):
         """Return each line with the seconds until it came, and then those until the end."""
         began = time.time()
         with open_response(self.api_url, "GET", f"{LOG}?follow=true&{query}") as response:
+            if response.status != 200:
+                raise HTTPException(response.status)
             lines = [(round(time.time() - began), each.decode().strip()) for each in response]
         return [*lines, round(time.time() - began)]
 
@@ -156,7 +158,7 @@ def test_the_search_ends_a_log_early():
         self.run_for(1)
         assert self.state.get("Pod", "etl").status.phase == "Succeeded"
 
-    summary_of(go, Launcher)
+    once(go, Launcher)
     trace = failure_of(go, Launcher, lost_replies=True)
     assert "the log ends while the container runs" in str(trace.explanation)
     assert replays(trace, go, Launcher, lost_replies=True)

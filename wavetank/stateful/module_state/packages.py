@@ -9,7 +9,8 @@ import ctypes
 import gc
 import os
 import sys
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import batched
 from pathlib import PurePath
 from types import ModuleType
 from typing import Any
@@ -34,6 +35,38 @@ Change = tuple[Holder, Contents]
 """A holder, and its previous contents."""
 
 
+GROUP_SIZE = 200
+"""A change in a large library makes a look read only this many of its holders."""
+
+
+class _QuietGroup:
+    """``holders`` that have never changed. Their containers have ``size`` references.
+
+    Comparing those takes a small part of the time that reading each holder would.
+    """
+
+    def __init__(self, holders: Sequence[Holder]) -> None:
+        self.holders = frozenset(holders)
+        self._containers = [container for each in holders for container in each.containers()]
+        # While these are kept, no other object can get one of their addresses.
+        self._referents = tuple(gc.get_referents(*self._containers))
+        self._addresses = _addresses_in(self._referents)
+        self.size = len(self._referents)
+
+    def has_changed(self) -> bool:
+        """Return whether a container refers to other objects than at first."""
+        return _addresses_in(tuple(gc.get_referents(*self._containers))) != self._addresses
+
+
+def _addresses_in(objects: tuple[object, ...]) -> bytes:
+    size = len(objects) * ctypes.sizeof(ctypes.c_void_p)
+    return ctypes.string_at(id(objects) + tuple.__basicsize__, size)
+
+
+def _updated(holders: Iterable[Holder]) -> list[Change]:
+    return [(each, old) for each in holders if (old := each.update()) is not None]
+
+
 class Package:
     """A library, a package of the user's, or one of the user's files of tests.
 
@@ -51,37 +84,31 @@ class Package:
         self.has_made_calls = False
         self.size = 0
         self.busy: list[Holder] = []
-        self._containers: list[object] | None = None
-        self._referents: tuple[object, ...] = ()
-        self._addresses = b""
+        self._groups: list[_QuietGroup] = []
+        self._has_new_holders = True
 
     def note_new_holders(self) -> None:
-        """Compare each holder at the next look."""
-        self._containers = None
+        """Let the next look compare each holder."""
+        self._has_new_holders = True
 
     def changes(self, *, is_thorough: bool) -> list[Change]:
         """Return what has changed since the last call, or only among the busy holders."""
-        is_stale = self._containers is None or (is_thorough and self._has_other_referents())
-        holders = self.found if is_stale else self.busy
-        changes = [(each, old) for each in holders if (old := each.update()) is not None]
-        if is_stale:
-            self.busy = [each for each in self.found if each.is_busy]
-            quiet = (each for each in self.found if not each.is_busy)
-            self._containers = [container for each in quiet for container in each.containers()]
-            self._has_other_referents()
+        unchanged = self._groups
+        if self._has_new_holders:
+            unchanged = [each for each in unchanged if self.found.keys() >= each.holders]
+        if self._has_new_holders or is_thorough:
+            unchanged = [each for each in unchanged if not each.has_changed()]
+        if not self._has_new_holders and len(unchanged) == len(self._groups):
+            return _updated(self.busy)
+        skipped = set[Holder]().union(*(each.holders for each in unchanged))
+        holders = [each for each in self.found if each.is_busy or each not in skipped]
+        changes = _updated(holders)
+        self.busy = [each for each in holders if each.is_busy]
+        quiet = (each for each in holders if not each.is_busy)
+        self._groups = [*unchanged, *map(_QuietGroup, batched(quiet, GROUP_SIZE, strict=False))]
+        self.size = sum(each.size for each in self._groups)
+        self._has_new_holders = False
         return changes
-
-    def _has_other_referents(self) -> bool:
-        """This takes a small part of the time that comparing each holder would."""
-        referents = tuple(gc.get_referents(*self._containers or ()))
-        size = len(referents) * ctypes.sizeof(ctypes.c_void_p)
-        addresses = ctypes.string_at(id(referents) + tuple.__basicsize__, size)
-        if addresses == self._addresses:
-            return False
-        self._addresses = addresses
-        self._referents = referents  # no other object can get one of these addresses
-        self.size = len(referents)
-        return True
 
 
 class Packages:
