@@ -12,7 +12,6 @@ from wavetank.model.api.meta import KubeObject, key_of
 from wavetank.model.apiserver.requests import Response
 from wavetank.model.cluster.control_plane_health import is_outage_response
 from wavetank.stateful.calls.call_outcomes import KubectlCallStats
-from wavetank.stateful.execution.written_secrets import WrittenSecrets
 
 
 class KubectlSession:
@@ -20,14 +19,12 @@ class KubectlSession:
 
     - ``error``: why the last call has failed, or None.
     - ``stats``: how many were accepted or rejected.
-    - ``secrets``: what hides the values of the Secrets that they write.
     - ``has_seen_blocked_drain``: whether the user's code has used the result of one.
     """
 
     def __init__(self) -> None:
         self.error: Response | None = None
         self.stats = KubectlCallStats()
-        self.secrets = WrittenSecrets()
         self.has_seen_blocked_drain = False
         self._rejections: list[str] | None = None
         self._former: dict[tuple[str, str], dict[str, KubeObject]] = {}
