@@ -32,7 +32,8 @@ def late_dependents(history: RunHistory) -> Iterator[str]:
     for _, event in history.events:
         owners = _owner_uids(event.obj)
         is_collected = event.writer in GARBAGE_COLLECTORS and isinstance(event.request, Delete)
-        if is_collected and owner_of_late.pop(event.uid, None):
+        if is_collected and event.uid in owner_of_late:
+            del owner_of_late[event.uid]
             yield (
                 f"{event.kind} {event.key} was created during its owner's foreground deletion, and "
                 "deleted; Kubernetes keeps both until the owner or another dependent changes"
