@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Sequence
+from functools import partial
 from math import inf
 from typing import NamedTuple
 
@@ -132,7 +133,8 @@ class ServedWatch:
         __tracebackhide__ = True
         peer = self._calls.peer
         if not self._history.has_expired(self._watch):
-            while not peer.wait(self._has_news, self._seconds_to_next_timer()):
+            wait = partial(self._backend.await_news, self._stream.watch, peer, self._has_news)
+            while not wait(self._seconds_to_next_timer()):
                 self._send_bookmark()
         return not peer.is_closed
 
