@@ -11,7 +11,13 @@ from attrs import define, evolve, field, fields, has
 from wavetank.core.traces.places import Injection, Interruption
 from wavetank.model.apiserver.requests import Response
 from wavetank.stateful.calls.concurrency.call_texts import describe_response
-from wavetank.stateful.user_code.call_sites import STATE_READ, CallSite, SourceLine, method_of
+from wavetank.stateful.user_code.call_sites import (
+    STATE_READ,
+    CallSite,
+    SourceLine,
+    describe_injection,
+    method_of,
+)
 
 NOT_RETURNED = "did not return"
 NOTHING_TO_CHANGE = "False (nothing to change)"
@@ -136,6 +142,16 @@ class CallRecord:
             return event
         moment = f"{injection.describe_moment()} {self.method_and_line()}"
         return f"{event} {moment}{injection.describe_length()}"
+
+    def describe_injection(self, injection: Injection, *, is_second_run: bool) -> str:
+        """Return a sentence about one of its places. That of a task has the task's own line."""
+        is_of_task = self.client or self.is_background
+        call = self.name
+        if is_of_task and not (self.is_killed and injection.event is Interruption.KILL):
+            call += f" in {self.caller}"
+        line = self.line if is_of_task else self.first_line
+        victim = self.caller if self.is_killed else self.victim
+        return describe_injection(injection, call, line, is_second_run=is_second_run, victim=victim)
 
     def method_and_line(self) -> str:
         """Return a text such as ``etcd.put on line 12``."""

@@ -32,7 +32,7 @@ from wavetank.stateful.calls.late_writes import HeldWrite
 from wavetank.stateful.calls.rule_places import PlaceList, early_repairs
 from wavetank.stateful.calls.stages import Stage
 from wavetank.stateful.options.rule_options import RuleOptions
-from wavetank.stateful.user_code.call_sites import describe_injection, site_of
+from wavetank.stateful.user_code.call_sites import site_of
 
 if TYPE_CHECKING:
     from wavetank.stateful.calls.concurrency.tasks import Task
@@ -290,9 +290,7 @@ class Injector:
             self._log.killed_client = call.client
             call.is_killed = True
         call.injected.append(injection)
-        text = describe_injection(
-            injection, call.site, is_second_run=is_second_run, victim=call.victim
-        )
+        text = call.describe_injection(injection, is_second_run=is_second_run)
         if call.is_interruption:
             text = call.describe_interruption()
         if injection.event is Interruption.KILL:

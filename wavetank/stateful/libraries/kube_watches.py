@@ -202,7 +202,10 @@ class ServedWatch:
         __tracebackhide__ = True
         events = self._events_of(Bookmark(self._stream.watch)) if watch.bookmarks else ()
         text = "its timeoutSeconds are over"
-        if not self._stream.seconds:
+        if self._stream.seconds:
+            assert self._calls.execution.rule_run is not None
+            self._calls.execution.rule_run.remarks.note_watch_timeout(self._seconds)
+        else:
             self._history.note_timeout(watch)
             text = "the server ends the watch after its own timeout"
         return Outcome(_Delivery(events, is_last=True), text, is_ok=True)

@@ -101,7 +101,7 @@ def is_wait(call: str) -> bool:
 
 
 def describe_injection(
-    injection: Injection, site: CallSite, *, is_second_run: bool, victim: str
+    injection: Injection, call: str, line: str, *, is_second_run: bool, victim: str
 ) -> str:
     """Return a sentence such as ``host cp2 loses power while line 24 waits``."""
     place = injection.place
@@ -110,10 +110,9 @@ def describe_injection(
         return f"{event} while the procedure is down"
     if place.call == AFTER_FUNCTION:
         return f"{event} {place.second:,} s after the function has returned"
-    line = f"line {site[0].number}"
     is_rejected = injection.event in STATUS_EVENTS and place.when is When.BEFORE
     if is_rejected or injection.event is Interruption.LOST_REQUEST:
-        where = f"when {line} calls {place.call}, which fails without an effect"
+        where = f"when {line} calls {call}, which fails without an effect"
     elif injection.event is Interruption.LATE_WRITE:
         event = f"the request of {line} arrives late"
         where = f"{place.when.value} {place.call}"
@@ -122,19 +121,19 @@ def describe_injection(
         Interruption.SILENT_WATCH,
         Interruption.LAG,
     ):
-        where = f"when {line} calls {place.call}"
+        where = f"when {line} calls {call}"
     elif injection.event is Interruption.DELAYS:
-        where = f"from {place.call} on {line} onwards"
+        where = f"from {call} on {line} onwards"
     elif place.when is When.BEFORE:
-        where = f"before {line} calls {place.call}"
+        where = f"before {line} calls {call}"
     elif place.when is When.AFTER and is_wait(place.call):
-        where = f"after {line} has waited in {place.call}"
+        where = f"after {line} has waited in {call}"
     elif place.when is When.AFTER:
-        where = f"after {place.call} on {line} has taken effect"
+        where = f"after {call} on {line} has taken effect"
     elif place.second:
-        where = f"while {line} waits, {place.second:,} s into {place.call}"
+        where = f"while {line} waits, {place.second:,} s into {call}"
     else:
-        where = f"while {line} waits, at the start of {place.call}"
+        where = f"while {line} waits, at the start of {call}"
     details = []
     if place.number > 1:
         details.append(f"after {format_count(place.number - 1, 'such call')}")

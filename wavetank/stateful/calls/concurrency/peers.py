@@ -53,6 +53,8 @@ class ClientEnd(BufferedConnection):
 
     def close(self) -> None:
         """Close the connection."""
+        if not (self.is_closed or self.has_ended) and self._task is not None:
+            self._runtime.note_close(self._task)
         self.is_closed = True
 
     def end(self) -> None:
