@@ -5,6 +5,7 @@ from base64 import b64decode, b64encode
 
 import pytest
 import yaml
+from attrs import evolve
 from hypothesis import settings
 from hypothesis import strategies as st
 from hypothesis.database import InMemoryExampleDatabase
@@ -18,9 +19,11 @@ from wavetank import KubeConfig, load_manifest_model
 from wavetank.core.secrets.secret_texts import hide_in_message
 from wavetank.core.traces.replay import replay, run_enabled_steps
 from wavetank.core.traces.trace_file import dump_trace, load_trace
+from wavetank.manifests.inventory.initial_objects import as_initial_object
 from wavetank.stateful import EtcdMachine, KubeMachine, procedure
 from wavetank.stateful.passes.statistics import pop_totals
 from wavetank.stateful.runner import run_machine_test
+from wavetank.stateful.traces.corrections import has_saved_configuration
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("no_margins", "shared_starts")]
 
@@ -78,6 +81,15 @@ def test_a_trace_keeps_which_values_are_equal(manifest, tank_simulation):
     db, replica = (state.get("Secret", name).data for name in ("db", "replica"))
     assert db["pin"] == replica["pin"] != replica["new"]
     assert len({*db.values(), replica["password"]}) == len(VALUES) + 1
+
+
+def test_an_earlier_trace_with_blank_secrets_has_the_same_configuration(manifest, tank_simulation):
+    cluster = tank_simulation("db.yaml")
+    trace = trace_of(cluster)
+    objects = (as_initial_object(e) if e.kind == "Secret" else e for e in trace.config.objects)
+    blank = evolve(trace, config=evolve(trace.config, objects=tuple(objects)))
+    assert has_saved_configuration(evolve(blank, version=16), cluster._wavetank.run)
+    assert not has_saved_configuration(blank, cluster._wavetank.run)
 
 
 def test_a_value_that_is_a_name_stays_in_reports_as_that_name(tmp_path, tank_simulation):

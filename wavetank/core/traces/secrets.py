@@ -275,9 +275,3 @@ class SecretRedactor:
 
 def _encode_base64(text: str) -> str:
     return b64encode(text.encode()).decode()
-
-
-def redact_requests(actions: Iterable[Any]) -> tuple[Any, ...]:
-    """Return the actions of a run without the Secret values that external clients have sent."""
-    redactor = SecretRedactor()
-    return tuple(redactor.call(each) if isinstance(each, Call) else each for each in actions)
