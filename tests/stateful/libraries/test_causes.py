@@ -8,15 +8,17 @@ from contextlib import nullcontext
 from functools import wraps
 
 import pytest
+from hypothesis.stateful import invariant
 from kubernetes import client
 
-from tests.stateful.apps import run_test
+from tests.stateful.apps import counterexample, deployment, run_test
 from tests.stateful.concurrency.machines import Kube, brief, failure_of, machine_of
 from tests.stateful.libraries.counter import add_one
 from wavetank import Behaviour, KubeConfig
 from wavetank.core.output.status_line import showing_test_progress
 from wavetank.core.traces.trace_file import dump_trace
 from wavetank.report.terminal import format_brief_counterexample
+from wavetank.stateful import procedure
 from wavetank.stateful.calls.status_texts import describe_state
 
 pytestmark = pytest.mark.slow
@@ -216,3 +218,24 @@ def test_the_progress_counts_every_run(monkeypatch):
         run_test(machine_of(go))
     assert len(counts) > 10
     assert counts[:-1] == list(range(len(counts) - 1))  # the last run only repeats the first
+
+
+def test_a_defect_in_a_wait_names_its_client_and_gets_no_further_replica(app):
+    class Restart(app(deployment(replicas=3), machine=Kube)):
+        fix_seconds = 60
+        vary = ()
+
+        @invariant()
+        def one_is_ready(self):
+            assert self.state.ready_pods("web")
+
+        @procedure
+        def go(self):
+            api = client.CoreV1Api(connect(self))
+            for pod in api.list_namespaced_pod("default").items[:3]:
+                api.delete_namespaced_pod(pod.metadata.name, "default")
+
+    trace = counterexample(Restart)
+    assert "was deleted by the procedure" in brief(trace, "Cause")
+    assert brief(trace, "Fix").startswith("none found")
+    assert "replica" not in brief(trace, "Fix")

@@ -36,6 +36,9 @@ _ADDED_KEYS = (
 )
 """The labels and annotations that Kubernetes adds, and that say nothing about a client."""
 
+_LABELS_OF_NODE = ("topology.kubernetes.io/zone", "topology.kubernetes.io/region")
+"""A pod gets these when it is bound."""
+
 _SHOWN_PARAMETERS = ("labelSelector", "fieldSelector", "resourceVersion")
 
 
@@ -125,10 +128,11 @@ def _shown_fields(data: dict[str, Any]) -> Iterator[str]:
         yield "terminating"
     if not is_custom and isinstance(data.get("status"), dict):
         yield from describe_state(kind, data)
+    added = (*_ADDED_KEYS, *_LABELS_OF_NODE) if kind == "Pod" else _ADDED_KEYS
     for path in (*_SHOWN_FIELDS.get(kind, usual), *_SHOWN_METADATA):
         value = _field(data, path)
         if isinstance(value, dict):
-            value = {key: each for key, each in value.items() if key not in _ADDED_KEYS}
+            value = {key: each for key, each in value.items() if key not in added}
         if value not in (None, {}, []):
             text = json.dumps(value, ensure_ascii=False)
             yield f"{path.rpartition('.')[2]}={_shortened(text, MAX_VALUE_LENGTH)}"

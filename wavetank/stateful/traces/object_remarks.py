@@ -106,7 +106,8 @@ class _Objects:
         elif not is_by_program:
             disruptions = (e for e in pod.status.conditions if e.type == "DisruptionTarget")
             reason = "".join(f" ({each.reason})" for each in disruptions)
-            self._add(step, Topic.FAILED_POD, f"{name} is deleted{reason}", name)
+            change = "deleted" if write.verb == "deleted" else "marked for deletion"
+            self._add(step, Topic.FAILED_POD, f"{name} is {change}{reason}", name)
 
     def _is_used(self, write: ApiEvent) -> bool:
         metadata = write.obj.metadata
