@@ -107,7 +107,7 @@ def test_an_order_needs_no_interruption_and_replays():
     machine = machine_of(go)
     trace = reloaded(counterexample(machine))
     assert interruptions(trace) == ["turn", "turn"]
-    assert "client 3 goes next\nclient 2 goes next\nit needs no interr" in brief(trace, "Cause")
+    assert brief(trace, "Cause") == "client 3 goes next\nclient 2 goes next"
     assert ">>>  client 3 goes next" in brief(trace, "Calls")
     assert machine.replay_trace(trace).outcome == "same"
 
