@@ -6,10 +6,9 @@ import ctypes
 import gc
 from collections import OrderedDict, deque
 from collections.abc import Iterable, Iterator
-from contextlib import suppress
 from operator import is_
 from types import FunctionType, GetSetDescriptorType, MemberDescriptorType, ModuleType
-from typing import Any, ClassVar
+from typing import Any, ClassVar, NamedTuple
 
 from wavetank.stateful.module_state.bodies import swap_bodies
 
@@ -217,23 +216,28 @@ class SetHolder(IterableHolder):
 class AttributeHolder(Holder):
     """The attributes of an instance, in its ``__dict__`` and in its slots."""
 
-    __slots__ = ()
+    __slots__ = ("_known_layout",)
 
     def _dict(self) -> dict[str, Any]:
-        """A proxy may define ``__dict__`` as a property."""
-        for each in type(self.target).__mro__:
-            descriptor: Any = vars(each).get("__dict__")
-            if type(descriptor) in (GetSetDescriptorType, MemberDescriptorType):
-                attributes: dict[str, Any] = descriptor.__get__(self.target)
-                return attributes
-        return {}
+        descriptor = self._layout().of_dict
+        attributes: dict[str, Any] = {} if descriptor is None else descriptor.__get__(self.target)
+        return attributes
+
+    def _layout(self) -> _Layout:
+        """Finding it takes longer than reading the attributes."""
+        layout = getattr(self, "_known_layout", None)
+        if layout is None or layout.cls is not type(self.target):
+            layout = self._known_layout = _layout_of(type(self.target))
+        return layout
 
     def read(self) -> Contents:
         """Return its attributes by name, and its slots by their descriptors."""
         contents: dict[Any, Any] = dict(self._dict())
-        for slot in _slots_of(type(self.target)):
-            with suppress(AttributeError):
+        for slot in self._layout().slots:
+            try:  # noqa: SIM105  (`suppress` would double the time of a look)
                 contents[slot] = slot.__get__(self.target)
+            except AttributeError:
+                pass
         return contents
 
     def write(self, contents: Any) -> None:
@@ -258,9 +262,22 @@ class AttributeHolder(Holder):
         return self.target, self._dict()
 
 
-def _slots_of(cls: type) -> list[Any]:
-    namespaces = (vars(each) for each in cls.__mro__ if "__slots__" in vars(each))
-    return [e for each in namespaces for e in each.values() if type(e) is MemberDescriptorType]
+class _Layout(NamedTuple):
+    """The descriptors of the ``__dict__`` and of the ``slots`` that a class gives its instances."""
+
+    cls: type
+    of_dict: Any
+    slots: list[Any]
+
+
+def _layout_of(cls: type) -> _Layout:
+    """A proxy may define ``__dict__`` as a property, which this skips."""
+    namespaces = [vars(each) for each in cls.__mro__]
+    descriptors = (each.get("__dict__") for each in namespaces)
+    native = (e for e in descriptors if type(e) in (GetSetDescriptorType, MemberDescriptorType))
+    slotted = (each for each in namespaces if "__slots__" in each)
+    slots = [e for each in slotted for e in each.values() if type(e) is MemberDescriptorType]
+    return _Layout(cls, next(native, None), slots)
 
 
 class VariableHolder(AttributeHolder):
