@@ -10,6 +10,7 @@ from urllib.request import urlopen
 
 import pytest
 
+from tests.stateful.concurrency.machines import once
 from wavetank.core.errors import BadInput
 from wavetank.stateful.calls.concurrency.runaways import Limit
 
@@ -68,3 +69,16 @@ def test_each_limit_names_the_line(play, monkeypatch, limit, is_client):
     program = RUNAWAYS[limit]
     with pytest.raises(BadInput, match=rf"test_runaways.py:\d+: .* more than {most} {limit.what}"):
         play(lambda m: m.concurrently(partial(program, m)) if is_client else program(m))
+
+
+@pytest.mark.slow
+def test_a_spinning_coroutine_reaches_its_deadline_although_it_reads_the_clock():
+    async def spin():
+        polls = 0
+        deadline = time.monotonic() + 3
+        while time.monotonic() < deadline and polls < 10_000:
+            await asyncio.sleep(0)
+            polls += 1
+        return polls
+
+    assert once(lambda self: asyncio.run(spin())) < 10_000

@@ -501,7 +501,7 @@ class Scheduler:
         if seconds <= 0 or is_ready():
             if spin := self._spins.seconds_for_poll(task, time.now):
                 self._rule_run.note_wait(sys._getframe())
-                self.suspend(Wait(time.after(spin), is_local=True))
+                self.suspend(Wait(time.now + spin, is_local=True))
             return bool(is_ready())
         self._rule_run.note_wait(sys._getframe())
         deadline = inf if seconds == inf else time.after(seconds)
