@@ -49,7 +49,7 @@ POD_BLOCKING_FINDING_IDS = MISSING_POD_CAUSE_IDS | {
 """As errors, these leave a workload without its pods, so routine findings about it do not apply."""
 
 ACCEPT_OUTAGE, MAKE_ROOM = "accept the short outage", "first make room for a second pod"
-ADD_SECOND_NODE = "add a second node; no change of the manifests helps on one node"
+ONE_NODE_LIMIT = "no change of the manifests helps on one node"
 
 MAX_TRIALS, MAX_SIMULATED = 20, 3
 """For each type and severity of finding, the most fixes that are tried, and that are simulated."""
@@ -178,7 +178,10 @@ class _FixChooser:
         if obstacle and not (fixes and finding.type.id == "rollout-outage"):
             fixes = (Fix(f"accept the outage, or {obstacle.advice}"),)
         elif len(self.manifests.of_kind("Node")) == 1 and finding.type.id != "rollout-outage":
-            fixes = (Fix(f"accept the outage, or {ADD_SECOND_NODE}"),)
+            advice = (
+                "make room for a second pod on a second node" if is_single else "add a second node"
+            )
+            fixes = (Fix(f"accept the outage, or {advice}; {ONE_NODE_LIMIT}"),)
         elif is_single and fixes:
             fixes += (Fix(f"{ACCEPT_OUTAGE}, or {MAKE_ROOM}", remedies=(Remedy.MAKE_ROOM,)),)
         elif not fixes and finding.type.id != "rollout-outage" and workload.kind != "DaemonSet":

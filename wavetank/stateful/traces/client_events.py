@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from wavetank.core.traces.places import Interruption, When
+from wavetank.core.traces.places import Interruption, Place, When
 from wavetank.core.traces.trace import FailedCheck, WaitingCall
 from wavetank.stateful.calls.call_records import NOT_RETURNED, CallRecord
 from wavetank.stateful.calls.failure_moments import moment_of
@@ -24,7 +24,9 @@ def _client_of(call: CallRecord) -> str:
 
 def affected_clients(log: RuleLog) -> tuple[str, ...]:
     """Return the client at whose call each injection has happened, or "" for the procedure."""
-    calls = {(each.place, each.event): call for call in log.records for each in call.injected}
+    calls: dict[tuple[Place, object], CallRecord] = {
+        (each.place, each.event): call for call in log.records for each in call.injected
+    }
     found = (calls.get((each.place, each.interruption)) for each in log.injected)
     names = tuple(_client_of(call) if call else "" for call in found)
     return names if any(names) else ()
