@@ -144,6 +144,20 @@ def test_pytest_mock(tmp_path):
             sent = mocker.patch(f"{__name__}.notify")
             tank.concurrently(*[lambda: (add_one(tank), notify())] * 2, pause=0)
             assert sent.call_count == 2
+
+        def test_failed_in_a_future_that_nobody_reads(tank, hits, mocker):
+            from concurrent.futures import ThreadPoolExecutor
+            sent = mocker.Mock()
+            sent(add_one(tank))
+            with ThreadPoolExecutor(1) as pool:
+                pool.submit(lambda: sent.assert_called_with("other"))
+
+        def test_passed_if_the_test_catches_it(tank, hits, mocker):
+            add_one(tank)
+            try:
+                mocker.Mock().assert_called_once()
+            except Exception:
+                assert read(tank) == 1
         """
     run_project(tmp_path, source).assert_named_outcomes()
 

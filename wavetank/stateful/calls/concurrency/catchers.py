@@ -15,7 +15,7 @@ from wavetank.stateful.user_code.call_sites import is_users_file
 from wavetank.stateful.user_code.retry_loops import Guard, Retry, retry_around
 from wavetank.stateful.user_code.statements import Nesting, drops_result, statements_around
 
-TEST_TOOLS = ("wavetank", "_pytest", "unittest", "mock")
+TEST_TOOLS = ("wavetank", "_pytest", "unittest", "mock", "pytest_mock")
 """These catch an exception for the test."""
 
 KEEP_FOR_LATER = ("asyncio", "concurrent", "multiprocessing", "anyio")

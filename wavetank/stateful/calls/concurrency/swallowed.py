@@ -160,7 +160,8 @@ def _initializes(frame: FrameType, error: BaseException) -> bool:
 def _file_of(stack: list[Call], position: int) -> str:
     """Return the file of the user's call, or "" if it only runs a helper that it was given."""
     code = stack[position].frame.f_code
-    is_written_there = position == 0 or stack[position - 1].frame.f_code.co_name in code.co_names
+    callee = stack[position - 1].frame.f_code.co_name  # a wrapper's name may have a prefix
+    is_written_there = position == 0 or callee.removeprefix("wrap_") in code.co_names
     return code.co_filename if is_written_there else ""
 
 
