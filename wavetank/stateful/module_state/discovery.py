@@ -165,7 +165,7 @@ def is_users_class(cls: type) -> bool:
 
 @by_class
 def _may_lead_to_state(cls: type) -> bool:
-    leading = (*_WRAPPERS, type, FunctionType, threading.local, threading.Thread)
+    leading = (*_WRAPPERS, threading.local, threading.Thread)
     return bool(_holder_kinds(cls)) or issubclass(cls, leading)
 
 
@@ -214,13 +214,10 @@ class Discovery:
     def _visit(self, value: Any, variable: Variable) -> None:
         cls = type(value)
         if issubclass(cls, type):
-            if not value.__flags__ & _IMMUTABLE_TYPE and self._owns_module(module_of_class(value)):
-                self._add(
-                    ClassHolder, value, variable._replace(owner=value.__name__, name="", unit=None)
-                )
+            in_class = variable._replace(owner=value.__name__, name="", unit=None)
+            self._add(ClassHolder, value, in_class)
         elif cls is FunctionType:
-            if variable.is_users and not is_annotation_function(value):
-                self._visit_function(value, variable)
+            self._visit_function(value, variable)
         elif issubclass(cls, _WRAPPERS):
             self._follow(gc.get_referents(value), variable)
         elif issubclass(cls, threading.local):
@@ -264,8 +261,17 @@ class Discovery:
             self._follow(holder.members(), variable)
             return
         for name, value in holder.variables():
-            if _may_lead_to_state(type(value)):
+            if self._is_followed(value, variable):
                 self._pending.append((value, variable._replace(name=name, unit=None)))
 
     def _follow(self, values: Iterable[object], variable: Variable) -> None:
-        self._pending += ((each, variable) for each in values if _may_lead_to_state(type(each)))
+        self._pending += ((each, variable) for each in values if self._is_followed(each, variable))
+
+    def _is_followed(self, value: Any, variable: Variable) -> bool:
+        cls = type(value)
+        if cls is FunctionType:
+            return variable.is_users and not is_annotation_function(value)
+        if issubclass(cls, type):
+            is_mutable = not value.__flags__ & _IMMUTABLE_TYPE
+            return is_mutable and self._owns_module(module_of_class(value))
+        return _may_lead_to_state(cls)

@@ -11,6 +11,7 @@ from types import FunctionType, GetSetDescriptorType, MemberDescriptorType, Modu
 from typing import Any, ClassVar, NamedTuple
 
 from wavetank.stateful.module_state.bodies import swap_bodies
+from wavetank.stateful.module_state.referents import Referents
 
 type Contents = dict[Any, Any] | tuple[Any, ...]
 
@@ -22,6 +23,8 @@ _RESERVED_NAMES = (
     *("_wavetank", "wavetank_", "_hypothesis", "_pytest", "@py"),
 )
 """Python and the test's tools keep their own records in modules and classes under such names."""
+
+_MANY_VARIABLES = 50
 
 
 class Holder:
@@ -283,7 +286,26 @@ def _layout_of(cls: type) -> _Layout:
 class VariableHolder(AttributeHolder):
     """The variables of a module or a function."""
 
-    __slots__ = ()
+    __slots__ = ("_values",)
+
+    def __init__(self, target: Any) -> None:
+        super().__init__(target)
+        self._values = Referents()
+
+    def update(self) -> Contents | None:
+        """Compare many of them in bulk first. A library's module may have a thousand."""
+        is_large = self.is_busy and len(self.contents) >= _MANY_VARIABLES
+        if not is_large:
+            self._values.clear()
+        elif not self._values.update(self.containers()):
+            return None
+        was_busy = self.is_busy
+        previous: Any = super().update()
+        if previous is not None and not was_busy:
+            assert isinstance(self.contents, dict)
+            changes = changed_items(previous, self.contents).items()
+            self.is_busy = any(n in previous or not _is_pythons(n, value) for n, value in changes)
+        return previous
 
     def read(self) -> Contents:
         """Return them by name."""
@@ -329,6 +351,11 @@ class ClassHolder(VariableHolder):
     def containers(self) -> tuple[object, ...]:
         """Return its namespace."""
         return (self._dict(),)
+
+
+def _is_pythons(name: object, value: object) -> bool:
+    """Return whether Python sets a variable once, for an import or as a cache of ``copy``."""
+    return type(value) is ModuleType or name == "__slotnames__"
 
 
 def _is_reserved(name: object) -> bool:

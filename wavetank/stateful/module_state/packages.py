@@ -5,8 +5,6 @@ A package is searched once, and again only if it has changed between two tests.
 
 from __future__ import annotations
 
-import ctypes
-import gc
 import os
 import sys
 from collections.abc import Iterable, Iterator, Sequence
@@ -29,6 +27,7 @@ from wavetank.stateful.module_state.process_holders import (
     LoggingHolder,
 )
 from wavetank.stateful.module_state.references import TOOLS
+from wavetank.stateful.module_state.referents import Referents
 from wavetank.stateful.user_code.call_sites import is_users_file
 
 Change = tuple[Holder, Contents]
@@ -48,19 +47,13 @@ class _QuietGroup:
     def __init__(self, holders: Sequence[Holder]) -> None:
         self.holders = frozenset(holders)
         self._containers = [container for each in holders for container in each.containers()]
-        # While these are kept, no other object can get one of their addresses.
-        self._referents = tuple(gc.get_referents(*self._containers))
-        self._addresses = _addresses_in(self._referents)
+        self._referents = Referents()
+        self._referents.update(self._containers)
         self.size = len(self._referents)
 
     def has_changed(self) -> bool:
-        """Return whether a container refers to other objects than at first."""
-        return _addresses_in(tuple(gc.get_referents(*self._containers))) != self._addresses
-
-
-def _addresses_in(objects: tuple[object, ...]) -> bytes:
-    size = len(objects) * ctypes.sizeof(ctypes.c_void_p)
-    return ctypes.string_at(id(objects) + tuple.__basicsize__, size)
+        """Return whether a container refers to other objects than at the last call."""
+        return self._referents.update(self._containers)
 
 
 def _updated(holders: Iterable[Holder]) -> list[Change]:

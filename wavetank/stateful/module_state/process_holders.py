@@ -22,6 +22,10 @@ class EnvironmentHolder(Holder):
         """Return the encoded variables."""
         return dict(self.target._data)
 
+    def update(self) -> Contents | None:
+        """Equality is enough for bytes, and much faster."""
+        return None if self.target._data == self.contents else super().update()
+
     def write(self, contents: Any) -> None:
         """Set them for child processes too."""
         environment = self.target
