@@ -25,6 +25,7 @@ Target: TypeAlias = Literal[
     "connection",
     "process",
     "pod",
+    "admission",
     "node",
     "zone",
     "node pool",
@@ -33,7 +34,7 @@ Target: TypeAlias = Literal[
     "host",
 ]
 """What a fault hits. ``handler`` is the API server's work on one request, and ``connection`` is
-that of a process to its API server."""
+that of a process to its API server. ``admission`` is a kubelet's check of a new pod."""
 
 
 @frozen

@@ -58,7 +58,7 @@ class KillPod(OfPod):
 class RejectPod(Action):
     """The next pod that comes to a kubelet is rejected at admission, and fails without a start."""
 
-    affects = Impact("pod", counts_as="unwell pod", is_opt_in=True)
+    affects = Impact("admission", counts_as="unwell pod", is_opt_in=True)
 
     def sentence(self) -> str:
         return "a kubelet will reject the next pod at admission"

@@ -209,8 +209,9 @@ def _exit_of(plane: ControlPlane, stream: LogStream) -> Terminated | None:
     pod = plane.object(Pod, key_of(stream.pod))
     if pod is not None and pod.metadata.uid == stream.pod.metadata.uid:
         found = find_logged_run(machine, pod, logged.name, previous=False)
-        is_same = isinstance(found, LoggedRun) and found.started_at == logged.started_at
-        return (found.exit if is_same and isinstance(found, LoggedRun) else None) or killed
+        if isinstance(found, LoggedRun) and found.started_at == logged.started_at:
+            return found.exit or killed
+        return killed
     expected = stream.expected_exit
     return expected if expected is not None and (expected.finished_at or 0) <= now else killed
 

@@ -46,6 +46,8 @@ def test_each_verb_of_each_resource_is_served(version: str) -> None:
     for each in document["resources"]:
         if each.get("group", "").startswith("auth"):  # tokens are not the model's; see test_tls
             continue
+        if each["name"] == "pods/log":  # nor are logs; see test_logs
+            continue
         for verb in each["verbs"]:
             request = request_for_missing_object(
                 version, each["name"], verb, namespaced=each["namespaced"]
