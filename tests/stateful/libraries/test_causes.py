@@ -17,9 +17,9 @@ from tests.stateful.libraries.counter import add_one
 from wavetank import Behaviour, KubeConfig
 from wavetank.core.output.status_line import showing_test_progress
 from wavetank.core.traces.trace_file import dump_trace
+from wavetank.report.model_views.status_texts import describe_state
 from wavetank.report.terminal import format_brief_counterexample
 from wavetank.stateful import procedure
-from wavetank.stateful.calls.status_texts import describe_state
 
 pytestmark = pytest.mark.slow
 

@@ -15,9 +15,9 @@ from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.object_codec import encode_object
 from wavetank.model.apiserver.http import HttpRequest
 from wavetank.model.cluster.observed import ApiEvent
+from wavetank.report.model_views.status_texts import describe_state
 from wavetank.stateful.calls.call_records import CallRecord, Remark, Topic
 from wavetank.stateful.calls.rule_log import RuleLog
-from wavetank.stateful.calls.status_texts import describe_state
 
 _RESOURCES = ("pods", "jobs", "leases")
 
