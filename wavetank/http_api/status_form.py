@@ -17,7 +17,7 @@ _CODES_WITH_DETAILS = (403, 404, 405, 504)
 
 def is_status(data: Any) -> bool:
     """Return whether JSON data is a Status, and no custom resource of that name."""
-    return data.get("kind") == "Status" and data.get("apiVersion") == "v1"
+    return (data.get("apiVersion"), data.get("kind")) == ("v1", "Status")
 
 
 def in_wire_order(status: dict[str, Any]) -> dict[str, Any]:

@@ -150,7 +150,7 @@ def test_a_write_that_is_always_invalid_gets_a_warning():
     ("base", "body", "feature"),
     [
         (Etcd, lambda self: self.post("lock/lock"), "etcd's /v3/lock/lock"),
-        (Kube, lambda self: self.send("GET", "/api/v1/namespaces/a/pods/b/log"), "pods/b/log in a"),
+        (Kube, lambda self: self.send("GET", "/api/v1/namespaces/a/pods/b/exec"), "b/exec in a"),
     ],
 )
 def test_what_is_not_simulated_is_refused_by_name(base, body, feature):

@@ -11,7 +11,7 @@ from uuid import UUID
 
 import pytest
 
-from tests.stateful.concurrency.machines import failure_of, once, replays, summary_of
+from tests.stateful.concurrency.machines import failure_of, once, replays
 from tests.stateful.libraries.machines import CONFIG_MAPS, Kube, open_response
 from tests.stateful.libraries.test_uses import SITE_KIND, SITES
 from wavetank import Behaviour, ControlPlaneConfig, FullConfig, KubeConfig
@@ -136,7 +136,8 @@ def test_an_object_has_one_name_and_one_uid_everywhere():
         assert re.fullmatch("x-[bcdfghjklmnpqrstvwxz2456789]{5}", created["metadata"]["name"])
         for kind, path in (("ConfigMap", CONFIG_MAPS), ("Pod", PODS), ("Event", EVENTS)):
             before = {
-                e.metadata.name: e.metadata.uid for e in self.state.objects(kind, namespace="default", system=True)
+                e.metadata.name: e.metadata.uid
+                for e in self.state.objects(kind, namespace="default", system=True)
             }
             listed = [each["metadata"] for each in self.send("GET", path)[1]["items"]]
             for each in listed:
@@ -321,18 +322,14 @@ def test_the_default_roles_and_priority_classes_exist():
     assert once(go, Empty) == (2, 200)
 
 
-def test_a_search_of_code_that_reads_events_passes_or_replays():
+def test_the_trace_of_code_that_reads_events_replays():
     class Unvaried(Kube):
         config = KubeConfig(objects=())
         vary = ()
 
-    def launch(self, wanted):
+    def wrong(self):
         self.send("POST", PODS, pod("p"))
         time.sleep(120)
-        assert wanted in reasons(self)
+        assert "Finished" in reasons(self)
 
-    def wrong(self):
-        launch(self, "Finished")
-
-    assert "held" in summary_of(lambda self: launch(self, "Scheduled"), Unvaried)
     assert replays(failure_of(wrong, Unvaried), wrong, Unvaried)

@@ -63,7 +63,9 @@ def describe_plain_run(test: str, machine: ModelMachine[Any]) -> str:
         *describe_simplifications({*simplifications_in(machine._wavetank)}),
     ]
     if cluster:
-        notes += describe_assumed_storage(cluster)
+        has_claims = bool(machine._wavetank.plane.stored_objects("PersistentVolumeClaim"))
+        if has_claims or not cluster.realistic:  # which has a class in any case
+            notes += describe_assumed_storage(cluster)
         notes += setup.omissions
         notes += describe_ended_checks(machine._wavetank)
         if granted := assumed_to_exist(cluster):
