@@ -440,7 +440,11 @@ def test_an_argument_that_a_lost_reply_has_spoilt_fails_the_procedure(whole_sear
         ((), {"restart_after": True}, "expected whole seconds"),
         ((), {"within": "5m"}, "expected whole seconds"),
         ((), {"lost_replies": 1}, "expected a bool"),
-        ((), {"restart": 15}, "the options are restart_after, lost_replies, silent_watches and within"),
+        (
+            (),
+            {"restart": 15},
+            "the options are restart_after, lost_replies, silent_watches and within",
+        ),
     ],
 )
 def test_a_wrong_option_is_rejected(arguments, options, message):
