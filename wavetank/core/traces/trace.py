@@ -21,6 +21,7 @@ TRACE_VERSION = 17
 
 Format 16 lacks the traces of test functions, and the kills of single clients.
 It lacks injected error statuses and silent watches.
+It lacks ``KubeConfig.realistic``.
 It also lacks ``affected``, ``waiting``, ``failed_check`` and ``branched_from``.
 Format 15 also stores a renamed invariant under its former name (``former_names``).
 It has the values of a rule's arguments, but not their choices or their origin in a Bundle.
