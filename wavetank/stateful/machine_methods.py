@@ -55,10 +55,10 @@ def read_state_for(execution: Execution[Any], caller: FrameType) -> Any:
     __tracebackhide__ = True
     rule_run = execution.rule_run
     read = partial(execution.read_state, with_events=True)
-    if rule_run is not None and rule_run.running_clients and rule_run.is_in_own_code:
-        read = partial(rule_run.read_in_client, read, caller)
+    if rule_run is not None and rule_run.running_clients and rule_run.calls.is_in_own_code:
+        read = partial(rule_run.calls.read_in_client, read, caller)
     elif rule_run is not None:
-        rule_run.note_read(caller)
+        rule_run.calls.note_read(caller)
     state = execution.uses.view(read())
     guard = execution.setup.guard
     # wavetank's own claims report their dependencies to the guard.

@@ -87,7 +87,7 @@ def serve_register(machine, address):
                 peer.reset()
             elif request == b"?" or request.isdigit():
                 name = CallName("read()" if request == b"?" else "write()")
-                with rule_run.making_call(name, sys._getframe()):
+                with rule_run.calls.making_call(name, sys._getframe()):
                     reply = machine.register = machine.register if request == b"?" else request
                 peer.send(reply)
 

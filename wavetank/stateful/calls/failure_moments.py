@@ -20,7 +20,7 @@ class FailureMoment(NamedTuple):
 def note_moment(error: BaseException, rule_run: RuleRun) -> None:
     """Record that an error happens now, unless it has happened before."""
     clients = rule_run.running_clients
-    steps = rule_run.new_record("assert", ()).steps
+    steps = rule_run.calls.new_record("assert", ()).steps
     moment = FailureMoment(steps, clients.present.client if clients else 0)
     vars(error).setdefault(_ATTRIBUTE, moment)
 

@@ -35,8 +35,9 @@ from wavetank.stateful.options.rule_options import RuleOptions
 from wavetank.stateful.user_code.call_sites import site_of
 
 if TYPE_CHECKING:
+    from wavetank.stateful.calls.call_recorder import PresentCall
     from wavetank.stateful.calls.concurrency.tasks import Task
-    from wavetank.stateful.calls.rule_run import PresentCall, RuleRun
+    from wavetank.stateful.calls.rule_run import RuleRun
     from wavetank.stateful.execution.execution import Execution
 
 
@@ -74,7 +75,7 @@ class Injector:
     @property
     def _call(self) -> PresentCall | None:
         """The present call, unless it is a fixture's or is spared."""
-        call = self._rule_run.call
+        call = self._rule_run.calls.call
         if call is None or call.record.is_of_fixture:
             return None
         return None if self._spared and self._rule_run.scheduler.present in self._spared else call
@@ -231,10 +232,10 @@ class Injector:
 
     def hold_write(self, send: Callable[[], object], seconds: float) -> None:
         """Keep the lost write of the present call, which may arrive within that many seconds."""
-        assert self._rule_run.call is not None
+        assert self._rule_run.calls.call is not None
         self._log.has_held_write = True
         deadline = self._execution.time.after(seconds)
-        self.held_write = HeldWrite(send, self._rule_run.call.record, deadline)
+        self.held_write = HeldWrite(send, self._rule_run.calls.call.record, deadline)
 
     def arriving_write(self, place: Place, call: CallRecord) -> HeldWrite | None:
         """Release the held write if its arrival is planned here, or else list that it could be."""
@@ -264,14 +265,14 @@ class Injector:
 
     def record_turn(self, turn: Injection, origin: Origin) -> None:
         """Record that a task is about to run out of order, while the procedure waits."""
-        call = self._rule_run.call
-        waiting = self._rule_run.new_record("concurrently()", site_of(origin.lines))
+        call = self._rule_run.calls.call
+        waiting = self._rule_run.calls.new_record("concurrently()", site_of(origin.lines))
         self.record_interruption(turn, turn, call.record if call else waiting)
 
     def record_interruption(self, planned: Injection, actual: Injection, call: CallRecord) -> None:
         """Record that a client is about to be interrupted before or after a call."""
         record = evolve(call, injected=[], answered=None, interrupted=call)
-        record.note_start(self._rule_run.second, len(self._execution.run.actions))
+        record.note_start(self._rule_run.calls.second, len(self._execution.run.actions))
         self._log.records.append(record)
         self._pending[self._pending.index(planned)] = actual
         self.record(actual, record)
@@ -282,8 +283,8 @@ class Injector:
         """Record that an injection is about to happen, by default in the present call."""
         execution = self._execution
         if call is None:
-            assert self._rule_run.call is not None
-            call = self._rule_run.call.record
+            assert self._rule_run.calls.call is not None
+            call = self._rule_run.calls.call.record
         is_second_run = self.has_killed and self._log.killed_client in (0, call.client)
         restart = self._rule_run.client_restart if injection.event is Interruption.KILL else None
         if restart is not None:

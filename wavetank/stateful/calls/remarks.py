@@ -42,7 +42,7 @@ class Remarks:
     def _is_program_running(self) -> bool:
         """What the code does while wavetank unwinds it is no part of the run."""
         rule_run = self._rule_run
-        if real_thread_id() != self._real_thread or not rule_run.is_in_own_code:
+        if real_thread_id() != self._real_thread or not rule_run.calls.is_in_own_code:
             return False
         clients = rule_run.running_clients
         is_alive = rule_run.process is not None and rule_run.process.is_alive
@@ -60,7 +60,7 @@ class Remarks:
         __tracebackhide__ = True
         real(logger, record)  # first, since a handler's filter may redact the record
         if self._is_program_running:
-            origin = self._rule_run.record_here("log", calling_frame())
+            origin = self._rule_run.calls.record_here("log", calling_frame())
             topic = Topic.LOGGED_WARNING if record.levelno >= logging.WARNING else Topic.LOGGED
             self._add(topic, _describe_record(record), origin, f"{record.pathname}:{record.lineno}")
 
@@ -72,7 +72,7 @@ class Remarks:
 
     def note_timeout(self, client: int) -> None:
         """Record that a client has waited until its own deadline, as on a socket."""
-        self._timeouts[client] = self._rule_run.second
+        self._timeouts[client] = self._rule_run.calls.second
 
     def note_close(self, connection: Task) -> None:
         """Record that a client closes a connection which the server has not ended.
@@ -83,19 +83,19 @@ class Remarks:
         if calls is None or not self._is_program_running:
             return
         first, last = calls
-        now = self._rule_run.second
+        now = self._rule_run.calls.second
         silence = now - (last.second if last.answered is None else last.answered[1])
         if silence > 0 and self._timeouts.get(connection.client) == now:
             after = f"after {format_seconds(now - first.second)} s"
             if silence < now - first.second:
                 after += f", the last {format_seconds(silence)} s without data"
-            origin = self._rule_run.new_record("close", ()).by_caller_of(first)
+            origin = self._rule_run.calls.new_record("close", ()).by_caller_of(first)
             self._add(Topic.TIMEOUT, f"gives up {first.request} {after}", origin, first.request)
 
     def note_watch_timeout(self, seconds: float) -> None:
         """Record that the present call ends a watch, after the time that its client has set."""
         first, _ = self._calls_of_connections[self._rule_run.scheduler.present]
-        origin = self._rule_run.new_record("end", ()).by_caller_of(first)
+        origin = self._rule_run.calls.new_record("end", ()).by_caller_of(first)
         text = f"reaches timeoutSeconds={format_seconds(seconds)} in {first.request}"
         self._add(Topic.WATCH_TIMEOUT, text, origin, first.request)
 
@@ -124,7 +124,7 @@ class Remarks:
         if lease.keys:
             text += f", which deletes {join_first(list(lease.keys), MAX_LISTED)}"
         topic = Topic.LEASE_WITH_KEYS if lease.keys else Topic.LEASE
-        self._add(topic, text, self._rule_run.new_record("expiry", ()), str(number))
+        self._add(topic, text, self._rule_run.calls.new_record("expiry", ()), str(number))
 
 
 def _describe_record(record: logging.LogRecord) -> str:

@@ -1,41 +1,30 @@
-"""One call of a user's rule: runs it, records its own calls, and ends it if it never returns.
+"""One call of a user's rule: runs it, runs it again after a kill, and ends it.
 
-The rule is ordinary Python, and no thread suspends it. Each method that it calls reports here
-(``runtime/rule_calls.py``). So do the calls of a procedure's concurrent clients, which also pass
-through their scheduler. ``injector.py`` decides what happens to those calls.
+The rule is ordinary Python, and no thread suspends it. ``call_recorder.py`` records the calls that
+it makes, and ``injector.py`` decides what happens to those.
 """
 
 from __future__ import annotations
 
 import sys
-from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext
 from functools import partial
 from inspect import unwrap
 from math import ceil
 from types import FrameType
-from typing import TYPE_CHECKING, Any, NamedTuple, NoReturn
-
-from attrs import evolve
+from typing import TYPE_CHECKING, Any, NoReturn
 
 from wavetank.core.errors import BadInput
 from wavetank.core.interrupts.ending import ending_on_interrupt
-from wavetank.core.traces.disturbances import is_disturbance
 from wavetank.core.traces.places import (
     RESTART_CALL,
     Injection,
     Interruption,
-    Place,
-    When,
-    format_seconds,
 )
-from wavetank.stateful.calls.call_records import NOTHING_TO_CHANGE, CallRecord
-from wavetank.stateful.calls.concurrency.call_texts import describe_request
+from wavetank.stateful.calls.call_recorder import CallRecorder
 from wavetank.stateful.calls.concurrency.runtime import Runtime
 from wavetank.stateful.calls.concurrency.scheduler import ClientOptions, Scheduler
-from wavetank.stateful.calls.concurrency.tasks import TaskKind
-from wavetank.stateful.calls.endless_loops import LoopDetector
 from wavetank.stateful.calls.foreign_clocks import ForeignClockGuard
 from wavetank.stateful.calls.injector import Injector
 from wavetank.stateful.calls.processes.killed_code import Halting
@@ -54,16 +43,6 @@ from wavetank.stateful.calls.unwinding import (
 from wavetank.stateful.calls.user_clock import clock_of
 from wavetank.stateful.options.rule_options import RuleOptions
 from wavetank.stateful.pass_warnings import Unreached, is_plain_test, note_gap
-from wavetank.stateful.runtime.run_status import RunPhase
-from wavetank.stateful.user_code.call_sites import (
-    STATE_READ,
-    CallName,
-    CallSite,
-    SourceLine,
-    call_stack,
-    method_of,
-    site_of,
-)
 from wavetank.stateful.user_code.snapshots import copy_containers
 from wavetank.stateful.user_code.user_source import place_of
 
@@ -74,32 +53,11 @@ if TYPE_CHECKING:
 CALLS_USERS_FUNCTIONS = True
 """Gives a rule that an installed package defines the simulated clock."""
 
-LOCK_CALL = "Lock.acquire"
-"""Stands for a call where a task takes a second lock."""
-
-
-class PresentCall(NamedTuple):
-    """A call of the rule, and the time and the number of the run's actions when it began.
-
-    ``position`` is that of its ``record`` in the log.
-    """
-
-    name: str
-    number: int
-    record: CallRecord
-    position: int
-    clock: int
-    steps: int
-
-    def place(self, when: When, second: int = 0) -> Place:
-        """Return one of its places."""
-        return Place(self.name, self.number, when, second)
-
 
 class RuleRun:
     """Runs a ``rule``, and records what happens in ``log``. Its ``injector`` follows the ``plan``.
 
-    ``began`` is the clock when it was called, and ``call`` is the call that it is making.
+    ``began`` is the clock when it was called, and ``calls`` records the calls that it makes.
     A procedure has a ``process``. ``halting`` surrounds each function through which the exception
     of a kill could reach its code. ``stage`` changes only in the run of a test function.
     """
@@ -114,20 +72,17 @@ class RuleRun:
         self._execution = execution
         self._rule = rule
         self.name = rule.__name__
-        self._code = getattr(unwrap(rule), "__code__", None)
-        self.file: str = self._code.co_filename if self._code else ""
+        code = getattr(unwrap(rule), "__code__", None)
+        self.file: str = code.co_filename if code else ""
         self._options = options
         self._running = execution.running
         self.began: int = execution.time.clock
         self.stage: Stage = Stage.FUNCTION
         self._stage_began = self.began
         self._first_step = len(execution.run.actions)
-        self.call: PresentCall | None = None
-        self._calls_by_name: Counter[str] = Counter()
-        self._loops = LoopDetector(options)
+        self.calls: CallRecorder = CallRecorder(execution, self, options, code)
         self.stopper = Stopper()
-        self._unshown_contents: list[tuple[CallRecord, str]] = []
-        self._foreign_clocks = ForeignClockGuard(execution.time, self.stop)
+        self.foreign_clocks = ForeignClockGuard(execution.time, self.stop)
         self.log: RuleLog = RuleLog(began=self.began, first_step=self._first_step)
         self.remarks = Remarks(execution, self)
         self.injector: Injector = Injector(execution, self, options, plan)
@@ -171,7 +126,7 @@ class RuleRun:
 
     def _start_process(self, patches: ExitStack) -> None:
         process = ProcedureProcess(self._execution, self, self.stopper, patches)
-        patches.enter_context(self._foreign_clocks)
+        patches.enter_context(self.foreign_clocks)
         self.process = process
         process.start_runtime(patches)
         self.remarks.follow_logging(process.runtime.patches)
@@ -248,18 +203,7 @@ class RuleRun:
 
     def _wait_for_restart(self) -> None:
         if seconds := self._options.restart_after:
-            with self._in_call(self.new_record(RESTART_CALL, ())) as call:
-                self._pass_time(seconds)
-                call.record.result = ""
-
-    def _pass_time(self, seconds: int) -> None:
-        """Take the steps of a wait that the user's code has not asked for."""
-        __tracebackhide__ = True
-        time = self._execution.time
-        if self._options.has_fixtures and self.clients and self.clients.has_threads:
-            time.run_for(seconds)
-        else:
-            time.take_fair_steps(time.timing.run_for(seconds))
+            self.calls.wait_as_call(RESTART_CALL, seconds)
 
     # The stages of a test function.
 
@@ -345,22 +289,6 @@ class RuleRun:
         __tracebackhide__ = True
         self.stopper.stop(error)
 
-    def _continue_unwinding(self, caller: FrameType) -> None:
-        __tracebackhide__ = True
-        if (clients := self.running_clients) is not None:
-            clients.refuse_if_abandoned(caller)
-        self.stopper.refuse_if_stopped(caller)
-
-    @property
-    def present_call(self) -> CallRecord | None:
-        """The record of the call that a procedure, or one of its clients, is making."""
-        return self.call.record if self.call and self._lists_calls else None
-
-    @property
-    def _lists_calls(self) -> bool:
-        """Whether a report shows its calls."""
-        return self.is_procedure or self._execution.phase is RunPhase.TEARDOWN
-
     @property
     def is_stopped(self) -> bool:
         """Whether :meth:`stop` is ending the rule."""
@@ -378,34 +306,13 @@ class RuleRun:
         """Whether the rule is a ``@procedure``."""
         return self._options.is_procedure
 
-    def sleep(self, seconds: float, caller: FrameType) -> None:
-        """Make the call ``time.sleep``."""
-        __tracebackhide__ = True
-        with self.making_call(CallName(f"time.sleep({format_seconds(seconds)})"), caller):
-            self._execution.time.sleep(seconds)
-            self.noted(None)
-
     def note_clock_read(self, caller: FrameType) -> None:
         """Record that a procedure reads the clock."""
         __tracebackhide__ = True
-        self._foreign_clocks.note_simulated_read()
+        self.foreign_clocks.note_simulated_read()
         if (clients := self.running_clients) is not None:
-            clients.note_clock_read()
-        self.note_read(caller)
-
-    def note_read(self, caller: FrameType) -> None:
-        """End a procedure that reads the state or the clock forever, and makes no call."""
-        __tracebackhide__ = True
-        if self._options.is_procedure and self.is_in_own_code:
-            self._continue_unwinding(caller)
-            if problem := self._loops.note_read(caller, self.stopper.runner):
-                self.stop(AssertionError(f"it never finishes: {problem}"))
-
-    def note_wait(self, caller: FrameType) -> None:
-        """Record that a procedure or one of its tasks is about to depend on the others."""
-        __tracebackhide__ = True
-        self._continue_unwinding(caller)
-        self._loops.note_progress()
+            clients.watchdog.note_clock_read()
+        self.calls.note_read(caller)
 
     # Its concurrent clients.
 
@@ -431,20 +338,11 @@ class RuleRun:
     ) -> list[object]:
         """Run the functions of ``concurrently``, and return their results."""
         __tracebackhide__ = True
-        for record, contents in self._unshown_contents:  # only the report of a race shows them
-            record.note_contents(contents)
+        self.calls.show_contents()
         assert self.process is not None
-        assert self.call is not None
+        assert self.calls.call is not None
         self.process.fork(functions, may_kill=options.restart_after is not None)
-        return self.scheduler.run(functions, options, self.call.record.stack)
-
-    def pass_lock_point(self, caller: FrameType) -> None:
-        """Pass the switch point of a task that holds one lock, and is about to take another."""
-        __tracebackhide__ = True
-        assert self.clients is not None
-        with self.halting:
-            self._continue_unwinding(caller)
-            self.clients.interrupter.pass_lock_point(self._record_of_task(LOCK_CALL, caller))
+        return self.scheduler.run(functions, options, self.calls.call.record.stack)
 
     @property
     def may_run_clients(self) -> bool:
@@ -469,271 +367,12 @@ class RuleRun:
         self.check_deadline()
         return self.has_deadline
 
-    @contextmanager
-    def outside_call(self) -> Iterator[None]:
-        """Put the present call aside, while other clients make theirs."""
-        call = self.call
-        self.call = None
-        try:
-            yield
-        finally:
-            self.call = call
-
-    def read_in_client[T](self, read: Callable[[], T], caller: FrameType) -> T:
-        """Read the state as a call of the running client, at which nothing can be injected."""
-        __tracebackhide__ = True
-        self._continue_unwinding(caller)
-        with self.halting:
-            record = self._begin_call(CallName(STATE_READ), caller)
-            record.result = f"clock={self._execution.time.clock}"
-            self.log.records.append(record)
-            state = read()
-            assert self.clients is not None
-            self.clients.interrupter.after_call(record)
-        return state
-
-    # Its calls.
-
-    @property
-    def is_in_own_code(self) -> bool:
-        """Whether a call that is made now is the rule's, and not part of a call or an invariant."""
-        clients = self.clients
-        if self.call is not None or (clients and clients.is_scheduling and not clients.running):
-            return False
-        is_unwinding = clients is not None and (clients.lifetimes.are_abandoned or self.is_stopped)
-        return self._execution.running == self._running or bool(is_unwinding)
-
     @property
     def is_procedures_step(self) -> bool:
         """Whether the run's last step is a procedure's own doing, and was not injected."""
         last = len(self._execution.run.actions) - 1
         is_injected = any(e.step == last and e.interruption is None for e in self.log.injected)
         return self._options.is_procedure and not is_injected
-
-    @contextmanager
-    def making_call(
-        self, name: CallName, caller: FrameType, site: CallSite = ()
-    ) -> Iterator[CallRecord]:
-        """Run the block as one call of the rule, after what is planned before it.
-
-        A ``site`` stands for the caller's lines, if the user's code does not make the call.
-        """
-        __tracebackhide__ = True
-        with self.halting:
-            yield from self._make_call(name, caller, site)
-
-    def _make_call(self, name: CallName, caller: FrameType, site: CallSite) -> Iterator[CallRecord]:
-        __tracebackhide__ = True
-        self._continue_unwinding(caller)
-        if self.is_procedure:
-            self._foreign_clocks.look()
-        record = self._begin_call(name, caller)
-        if site:
-            record.site = record.stack = site
-        try:
-            self._pass_held_write_before(record)
-            with self._in_call(record) as call:
-                self._delay(call)
-                place = call.place(When.BEFORE)
-                while (fault := self.injector.visit(place)) is not None:
-                    self._execution.advance_within_call(fault)
-                yield record
-            self._pass_held_write(call.place(When.AFTER), record)
-        except Exception as error:
-            if self._options.is_procedure and self._errors.is_violation(error):
-                self.stopper.note_error(error)
-            else:
-                record.result = f"raised {type(error).__name__}"
-            raise
-        except BaseException as error:  # such as Ctrl-C, which no handler may swallow
-            is_own = self.runtime is None or error is self.runtime.processes.present.raised
-            if not (is_own or isinstance(error, Unwind | SystemExit)):
-                self.stopper.note_error(error)
-            raise
-        if (clients := self.running_clients) is not None:
-            clients.interrupter.after_call(record)
-        elif self.clients is not None and method_of(name) != "concurrently":
-            self.clients.interrupter.pass_procedures_point(record, When.AFTER)
-
-    def _begin_call(self, name: CallName, caller: FrameType) -> CallRecord:
-        """Return the record of a call, once it is its turn. End a rule that never finishes."""
-        __tracebackhide__ = True
-        if self.clients is None or self.clients.running is None:
-            record = self.record_here(str(name), caller)
-            self._check_progress(name, record.site)
-            self._note_stack(record.stack, caller)
-            if self.clients is not None and method_of(name) != "concurrently":
-                self.clients.note_procedures_call()
-                self.clients.interrupter.pass_procedures_point(record, When.BEFORE)
-                record.note_start(self.second, len(self._execution.run.actions))
-            return record
-        self.check_deadline()
-        self._loops.note_progress()
-        record = self._record_of_task(str(name), caller)
-        self._note_stack(record.stack, caller)
-        if self.clients.present.kind is TaskKind.CONNECTION:
-            self.remarks.note_call(self.clients.present, record)
-        self.clients.note_call(record, caller)
-        self.clients.interrupter.before_call(record)
-        record.note_start(self.second, len(self._execution.run.actions))
-        return record
-
-    def record_here(self, name: str, caller: FrameType) -> CallRecord:
-        """Return the record of what the procedure or its running task does in this frame."""
-        if self.running_clients is not None:
-            return self._record_of_task(name, caller)
-        stack = call_stack(caller, self._code)
-        return evolve(self.new_record(name, site_of(stack)), stack=stack)
-
-    def _record_of_task(self, name: str, caller: FrameType) -> CallRecord:
-        assert self.runtime is not None
-        assert self.clients is not None
-        task = self.clients.present.principal
-        origin = self.runtime.origin(caller)
-        thread = task.name.partition(" of ")[0]
-        is_thread = task.kind is TaskKind.THREAD and not task.is_librarys_thread
-        return evolve(
-            self.new_record(name, site_of(origin.lines)),
-            stack=origin.stack,
-            client=self.clients.present.client,
-            function=f"{origin.function}, {thread}" if is_thread else origin.function,
-            routine=origin.routine,
-            is_background=task.is_background,
-        )
-
-    def _note_stack(self, stack: Sequence[SourceLine], caller: FrameType) -> None:
-        """A library that makes a call is a part of the program. End an endless recursion."""
-        __tracebackhide__ = True
-        if self.runtime is not None:
-            self.runtime.processes.modules.note_files([each.file for each in stack])
-            self.runtime.check_depth(caller, self.stopper.runner)
-
-    def _delay(self, call: PresentCall) -> None:
-        """Let the planned time pass before a call. It is no part of that call, and has no place."""
-        __tracebackhide__ = True
-        if not (seconds := self.injector.delay_before(call)):
-            return
-        execution = self._execution
-        self.call = None
-        self._pass_time(seconds)
-        self.call = call._replace(clock=execution.time.clock, steps=len(execution.run.actions))
-        call.record.note_start(self.second, self.call.steps)
-
-    @property
-    def second(self) -> float:
-        """The time since the rule was called."""
-        return self._execution.time.now - self.began
-
-    def new_record(self, name: str, site: CallSite) -> CallRecord:
-        """Return the record of a call that begins now."""
-        is_of_fixture = self.stage is Stage.FIXTURES or self._is_in_fixtures_task
-        steps = len(self._execution.run.actions)
-        home = self.log.file or self.file
-        return CallRecord(name, site, self.second, steps, is_of_fixture=is_of_fixture, home=home)
-
-    @property
-    def _is_in_fixtures_task(self) -> bool:
-        task = self.clients and self.clients.running
-        if task and (task.serves_fixture or task.kind is TaskKind.CONNECTION):
-            return task.serves_fixture
-        return self.runtime is not None and self.runtime.is_in_fixtures_coroutine
-
-    def _place_before(self, record: CallRecord) -> Place:
-        """Return the first place of a call that is about to be made."""
-        if (clients := self.running_clients) is not None:
-            return clients.interrupter.place_of(record, When.BEFORE)
-        return Place(record.name, self._calls_by_name[record.name] + 1, When.BEFORE)
-
-    @contextmanager
-    def _in_call(self, record: CallRecord) -> Iterator[PresentCall]:
-        execution = self._execution
-        place = self._place_before(record)
-        name = place.call
-        number = self._calls_by_name[name] = place.number
-        position = len(self.log.records)
-        self.log.calls.append(name)
-        self.log.records.append(record)
-        self.call = call = PresentCall(
-            name, number, record, position, execution.time.clock, record.steps
-        )
-        try:
-            yield call
-        finally:
-            self.call = None
-            run = execution.run
-            contents = describe_request(record.name, run, record.steps)
-            if self.log.clients is not None:
-                record.note_contents(contents)
-            elif contents:
-                self._unshown_contents.append((record, contents))
-            if self._options.is_procedure and not self.log.injected:
-                actions = () if self.log.clients else run.actions[call.steps :]
-                if any(is_disturbance(run.model, each) for each in actions):
-                    self.log.last_change = name, record.site
-            if (places := self.injector.place_list) is not None:
-                # The time of a client's wait passes in `concurrently`.
-                waited = 0 if record.client else execution.time.clock - call.clock
-                places.note_end_of_call(position, waited)
-
-    def note_result(self, result: object) -> None:
-        """Visit the place after the present call."""
-        __tracebackhide__ = True
-        assert self.call is not None
-        if self._lists_calls:
-            self.noted(result)
-        if self._options.is_procedure and len(self._execution.run.actions) > self.call.steps:
-            self.injector.visit(self.call.place(When.AFTER))
-
-    def noted[T](self, result: T) -> T:
-        """Return the result of the present call, and remember it if it is a failure."""
-        assert self.call is not None
-        record = self.call.record
-        record.note_result(result, self._execution.kubectl.error, is_short=self._lists_calls)
-        has_waited = self.call.position + 1 < len(self.log.records) or self.second > record.second
-        if record.client and has_waited and record.result and not record.injected:
-            record.note_answer(len(self.log.records), self.second)
-        has_verdict = isinstance(result, bool) or type(result).__module__.startswith("wavetank.")
-        if has_verdict and not result:
-            if (places := self.injector.place_list) is not None:
-                places.note_failed_call()
-            if record.result != NOTHING_TO_CHANGE:
-                reason = record.error or repr(result)
-                self.log.failed_call = f"{record.name} on {record.first_line} returned: {reason}"
-        return result
-
-    # The events of the network.
-
-    def pass_reply(self) -> None:
-        """Pass the point at which a client can be cut off from the reply to the present call."""
-        if self.call is not None and (clients := self.running_clients) is not None:
-            clients.interrupter.pass_cut_off_point(self.call.record, self.call.place(When.AFTER))
-
-    def note_step(self) -> None:
-        """Record which client, if any, is about to take an action."""
-        if self.call is not None and self.call.record.client:
-            self.log.client_calls[len(self._execution.run.actions)] = self.call.record
-
-    def note_loss(self, *, is_reply: bool) -> None:
-        """Record that the request of the present call, or its reply, does not arrive."""
-        assert self.call is not None
-        self.log.losses.append((len(self._execution.run.actions), self.call.record, is_reply))
-
-    def _pass_held_write_before(self, call: CallRecord) -> None:
-        """This place differs from that after the last call only by a read of the state."""
-        __tracebackhide__ = True
-        steps = len(self._execution.run.actions)
-        if self.injector.held_write is not None and self._execution.steps_before_read == steps:
-            self._pass_held_write(self._place_before(call), call)
-            call.note_start(self.second, len(self._execution.run.actions))
-
-    def _pass_held_write(self, place: Place, call: CallRecord) -> None:
-        """Let the held write arrive as a call of its own, if that is planned here."""
-        __tracebackhide__ = True
-        if (held := self.injector.arriving_write(place, call)) is not None:
-            record = held.new_record(self.second, len(self._execution.run.actions))
-            with self._in_call(record):
-                self.injector.record(Injection(place, Interruption.LATE_WRITE))
-                held.arrive(self._execution, record, place.when)
 
     # Failures.
 
@@ -745,16 +384,6 @@ class RuleRun:
         limit = self._options.within
         if limit is not None and self.has_deadline and seconds > limit:
             self.stop(AssertionError(f"it takes {seconds:,} s or more, and within={limit}"))
-
-    def _check_progress(self, name: CallName, site: CallSite) -> None:
-        """End a procedure that loops forever, or a plain rule that an injection makes do so."""
-        __tracebackhide__ = True
-        if not (self._options.is_procedure or self.log.injected):
-            return
-        self.check_deadline()
-        clock = self._execution.time.clock
-        if problem := self._loops.note_call(name, site, clock):
-            self.stop(AssertionError(f"it never finishes: {problem}"))
 
     def _handle_own_error(self, error: BaseException) -> None:
         """Make it a procedure's failure. After a fault, only warn of a plain rule's."""

@@ -72,7 +72,7 @@ class UserClock:
     def is_in_procedure(self) -> bool:
         """Whether a procedure's own code is running."""
         rule_run = self._executions[-1].rule_run
-        return rule_run is not None and rule_run.is_procedure and rule_run.is_in_own_code
+        return rule_run is not None and rule_run.is_procedure and rule_run.calls.is_in_own_code
 
     def wall(self, caller: FrameType) -> float:
         """Return the date in seconds."""
@@ -120,8 +120,8 @@ class UserClock:
         __tracebackhide__ = True
         for execution in self._executions:
             rule_run = execution.rule_run
-            if rule_run is not None and rule_run.is_in_own_code:
-                rule_run.sleep(seconds, caller)
+            if rule_run is not None and rule_run.calls.is_in_own_code:
+                rule_run.calls.sleep(seconds, caller)
             elif rule_run is not None or execution.checks.is_checking or _is_in_step(caller):
                 real_sleep(seconds)
                 return
@@ -141,7 +141,7 @@ def loop_time(execution: Execution[Any], reader: FrameType | None) -> float:
 def _is_read_in_each_run(execution: Execution[Any], caller: FrameType) -> bool:
     """Only a rule's own reads take a step. How often invariants are checked differs by run."""
     rule_run = execution.rule_run
-    return rule_run is not None and rule_run.is_in_own_code and not _is_incidental(caller)
+    return rule_run is not None and rule_run.calls.is_in_own_code and not _is_incidental(caller)
 
 
 def _is_incidental(caller: FrameType) -> bool:

@@ -381,7 +381,7 @@ class EtcdClient:
     def _note_contents(self, method: str, request: OwnRequest | WatchCreate) -> None:
         """Let the report of a procedure show what a client has sent, and to which member."""
         rule_run = self._execution.rule_run
-        call = None if rule_run is None else rule_run.present_call
+        call = None if rule_run is None else rule_run.calls.present_call
         if call is None or method_of(call.name) != f"etcd.{method}":
             return
         call.note_endpoint(self._endpoint)

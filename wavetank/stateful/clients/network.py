@@ -121,14 +121,14 @@ def exchange[T](execution: Execution[Any], request: Request[T]) -> T:
     if may_lose_reply and (error := _inject_error(injector, request, When.AFTER)):
         return _answer_with_error(execution, request, error, reply)
 
-    rule_run.pass_reply()
+    rule_run.calls.pass_reply()
     if present_cut_off(execution) is not None:
         with execution.checks.as_one_step():
             seconds = _failure_by_cut_off(execution, request, began)
             if seconds is not None:
                 return time_out(execution, request, seconds, reply)
 
-    rule_run.note_result(reply)
+    rule_run.calls.note_result(reply)
     # A place stores no length that only the caller decides, so that an edit can change it.
     lengths = request.failure_seconds() if request.failures else [0]
     is_sent = has_acted or execution.kubectl.error is not None  # unless it has nothing to change
@@ -159,7 +159,7 @@ def _answer_with_error[T](
     with nullcontext() if reply is None else execution.checks.as_one_step():
         if error.seconds and not _wait(execution, request, error.seconds):
             result = request.timed_out(reply, error.seconds)
-    return execution.rule_run.noted(result)
+    return execution.rule_run.calls.noted(result)
 
 
 def time_out[T](
@@ -171,11 +171,11 @@ def time_out[T](
     """
     __tracebackhide__ = True
     assert execution.rule_run is not None
-    execution.rule_run.note_loss(is_reply=reply is not None)
+    execution.rule_run.calls.note_loss(is_reply=reply is not None)
     if seconds and request.is_awaited:
         with nullcontext() if reply is None else execution.checks.as_one_step():
             _wait(execution, request, seconds)
-    return execution.rule_run.noted(request.timed_out(reply, seconds))
+    return execution.rule_run.calls.noted(request.timed_out(reply, seconds))
 
 
 def _lose_request[T](

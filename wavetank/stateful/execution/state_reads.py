@@ -96,7 +96,7 @@ def _note_query(query: Query, _caller: FrameType) -> None:
 
 def _add_to_clients_read(execution: Execution[Any], query: Query) -> None:
     rule_run = execution.rule_run
-    clients = rule_run.running_clients if rule_run and rule_run.is_in_own_code else None
-    read = None if clients is None else clients.last_call()
+    clients = rule_run.running_clients if rule_run and rule_run.calls.is_in_own_code else None
+    read = None if clients is None else clients.watchdog.last_call(clients.present)
     if read is not None and read.name == STATE_READ:
         read.note_query(*describe_query(query))

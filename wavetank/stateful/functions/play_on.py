@@ -67,7 +67,7 @@ def heal(execution: Execution[Any], rule_run: RuleRun, line: SourceLine) -> None
 @contextmanager
 def _as_call(rule_run: RuleRun, name: str, line: SourceLine) -> Iterator[None]:
     __tracebackhide__ = True
-    with rule_run.making_call(CallName(name), sys._getframe(), (line,)) as record:
+    with rule_run.calls.making_call(CallName(name), sys._getframe(), (line,)) as record:
         record.result = ""
         yield
 

@@ -225,7 +225,7 @@ class Guard:
 
 def _is_in_own_code() -> bool:
     execution = present_execution()
-    return bool(execution and execution.rule_run and execution.rule_run.is_in_own_code)
+    return bool(execution and execution.rule_run and execution.rule_run.calls.is_in_own_code)
 
 
 def _is_served_here(address: Any) -> bool:

@@ -27,7 +27,7 @@ def at_present_line(problem: str, test_thread: int) -> str:
     caller = sys._getframe()
     execution = present_execution()
     rule_run = execution and execution.rule_run
-    if rule_run and rule_run.runtime and rule_run.is_in_own_code:
+    if rule_run and rule_run.runtime and rule_run.calls.is_in_own_code:
         lines = list(rule_run.runtime.origin(caller).lines)
     elif real_thread_id() == test_thread:
         lines = _users_lines(caller)

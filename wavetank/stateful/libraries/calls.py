@@ -68,7 +68,7 @@ class Calls:
         is_spared = is_read and self._is_own_check()
         with (
             self._rule_run.injector.sparing() if is_spared else nullcontext(),
-            self._rule_run.making_call(call_name, sys._getframe()) as record,
+            self._rule_run.calls.making_call(call_name, sys._getframe()) as record,
         ):
             record.note_arguments([target], {})
             record.note_contents(contents)
@@ -140,7 +140,7 @@ class Calls:
                 outcome = Outcome(None, SILENCE, is_ok=False)
             elif not self.peer.is_closed:
                 outcome = take()
-            self._rule_run.note_result(outcome)
+            self._rule_run.calls.note_result(outcome)
         if is_silent:
             self.peer.fall_silent()
         return outcome

@@ -300,8 +300,8 @@ class VariableHolder(AttributeHolder):
         elif not self._values.update(self.containers()):
             return None
         was_busy = self.is_busy
-        previous: Any = super().update()
-        if previous is not None and not was_busy:
+        previous = super().update()
+        if isinstance(previous, dict) and not was_busy:
             assert isinstance(self.contents, dict)
             changes = changed_items(previous, self.contents).items()
             self.is_busy = any(n in previous or not _is_pythons(n, value) for n, value in changes)

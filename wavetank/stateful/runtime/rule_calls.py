@@ -89,22 +89,22 @@ def rule_call[F: Callable[..., Any]](
         if note_call := vars(type(self)).get("_wavetank_note_call"):
             note_call(self, method.__name__)
         try:
-            if rule_run is None or not rule_run.is_in_own_code:
+            if rule_run is None or not rule_run.calls.is_in_own_code:
                 execution.checks.note_model_read()
                 return view(self, method(self, *args, **kwargs))
             name = _name_of_call(prefix + method.__name__, public_arguments(args), kwargs)
-            with rule_run.making_call(name, sys._getframe(1)) as record:
+            with rule_run.calls.making_call(name, sys._getframe(1)) as record:
                 record.note_arguments(args, kwargs)
                 if as_request is None:
                     result = method(self, *args, **kwargs)
-                    rule_run.note_result(result)
+                    rule_run.calls.note_result(result)
                 else:
                     result = as_request(ClientCall(method, self, args, kwargs)).exchange(execution)
                 return view(self, result)
         except Exception as error:
             if not is_internal_error(error):
                 raise
-            if rule_run is not None and rule_run.is_in_own_code:
+            if rule_run is not None and rule_run.calls.is_in_own_code:
                 rule_run.stop(as_internal_error(error))
             raise as_internal_error(error) from error
 

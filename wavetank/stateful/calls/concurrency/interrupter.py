@@ -88,7 +88,7 @@ class Interrupter:
             self._log.note_duration(each.seconds)
         self._scheduler.pauses.note_call_of(call.client)
         if call.name == STATE_READ:
-            self._scheduler.note_clock_read()
+            self._scheduler.watchdog.note_clock_read()
         self._pass_point(call, When.AFTER)
 
     def pass_procedures_point(self, call: CallRecord, when: When) -> None:

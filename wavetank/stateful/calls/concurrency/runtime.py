@@ -149,7 +149,7 @@ class Runtime(ExitStack):
 
     def controls(self, caller: FrameType) -> bool:
         """Return whether the procedure or one of its tasks runs this frame, outside any call."""
-        is_own = real_thread_id() == self._real_thread and self._rule_run.is_in_own_code
+        is_own = real_thread_id() == self._real_thread and self._rule_run.calls.is_in_own_code
         return is_own and is_called_by_user(caller)
 
     @property
@@ -248,7 +248,7 @@ class Runtime(ExitStack):
 
     def begin_scheduling(self) -> None:
         """Make the procedure wait in the scheduler, which rings its alarm."""
-        self._rule_run.scheduler.note_clock_read()
+        self._rule_run.scheduler.watchdog.note_clock_read()
 
     def note_signal(self, process: Process) -> None:
         """Let a process handle the signal that the caller has just given it."""
@@ -260,7 +260,7 @@ class Runtime(ExitStack):
         """Let the search switch the running task, which is about to take a second lock."""
         __tracebackhide__ = True
         if self._rule_run.clients is not None and self.controls(caller):
-            self._rule_run.pass_lock_point(caller)
+            self._rule_run.calls.pass_lock_point(caller)
 
     def own_threads(self) -> list[Thread]:
         """Return the threads of the caller's process."""
@@ -292,7 +292,7 @@ class Runtime(ExitStack):
 
     def _require_simulated_caller(self) -> None:
         __tracebackhide__ = True
-        is_own = self.is_in_task or self._rule_run.is_in_own_code
+        is_own = self.is_in_task or self._rule_run.calls.is_in_own_code
         if real_thread_id() != self._real_thread or not is_own:
             raise NotSimulated(STRAY_REQUEST)
 
@@ -327,7 +327,7 @@ class Runtime(ExitStack):
                 if scheduler.present.is_ending or self._rule_run.is_stopped:
                     self._pools.forget_worker(thread)
 
-        self._rule_run.note_wait(caller)
+        self._rule_run.calls.note_wait(caller)
         self.note_work(THREAD_COST)
         self._rule_run.log.has_threads = True
         origin = self.origin(caller)
@@ -357,7 +357,7 @@ class Runtime(ExitStack):
         __tracebackhide__ = True
         self._require_simulated_caller()
         caller = sys._getframe(1)
-        self._rule_run.note_wait(caller)
+        self._rule_run.calls.note_wait(caller)
         scheduler = self._rule_run.scheduler
         self.check_depth(caller, scheduler.present.runner)
         self._work_for_caller()
@@ -393,7 +393,7 @@ class Runtime(ExitStack):
     # Failures.
 
     def _counts_failures(self) -> bool:
-        if real_thread_id() != self._real_thread or not self._rule_run.is_in_own_code:
+        if real_thread_id() != self._real_thread or not self._rule_run.calls.is_in_own_code:
             return False
         clients = self._rule_run.running_clients
         return not (self._rule_run.is_stopped or (clients and clients.present.is_ending))

@@ -21,27 +21,20 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from wavetank.core.interception.thread_state import ThreadState
 from wavetank.core.modules.frames import package_of
 from wavetank.core.traces.places import Interruption, When
-from wavetank.stateful.calls.call_records import CallRecord
 from wavetank.stateful.calls.concurrency.blocking import BlockingGuard
 from wavetank.stateful.calls.concurrency.client_log import ClientLog
 from wavetank.stateful.calls.concurrency.hand_overs import (
     successor_of,
 )
 from wavetank.stateful.calls.concurrency.interrupter import Interrupter
-from wavetank.stateful.calls.concurrency.leases import live_leases
 from wavetank.stateful.calls.concurrency.lifetimes import CONSEQUENCES, Lifetimes
 from wavetank.stateful.calls.concurrency.origins import Origin
 from wavetank.stateful.calls.concurrency.pauses import Pauses
-from wavetank.stateful.calls.concurrency.quiet_waits import may_end_quiet_wait
-from wavetank.stateful.calls.concurrency.runaways import Limit
 from wavetank.stateful.calls.concurrency.stalls import (
-    MAX_QUIET_SECONDS,
-    SpinDetector,
-    StallDetector,
-    clients_among,
     deadlock_error,
 )
-from wavetank.stateful.calls.concurrency.tasks import Task, TaskKind, Wait, counters_in
+from wavetank.stateful.calls.concurrency.tasks import Task, TaskKind, Wait
+from wavetank.stateful.calls.concurrency.watchdog import Watchdog
 from wavetank.stateful.calls.processes.identity import set_host_variable
 from wavetank.stateful.calls.processes.processes import Process
 from wavetank.stateful.calls.processes.signal_handling import ends_process, handle_signals
@@ -95,6 +88,7 @@ class Scheduler:
     """``running`` is the task whose turn it is. It is None between turns, and in the procedure.
 
     - ``lifetimes``: starts and ends the tasks.
+    - ``watchdog``: ends a run in which they make no progress.
     - ``is_scheduling``: the procedure waits for the others.
     - ``runs_clients``: it does so in ``concurrently``, with these ``options``.
     """
@@ -117,14 +111,11 @@ class Scheduler:
         self.procedure.serves_fixture = rule_run.stage is not Stage.FUNCTION
         self._queue: list[Task] = []
         self.lifetimes = Lifetimes(self, self._queue, runtime)
-        self._waits_without_call = 0
         self._successor: Task | None = None
         self._looking: Task | None = None
         self._switched_from: Task | None = None
-        self._calls: dict[Task, CallRecord] = {}
         self._numbers = runtime.numbers
-        self._spins = SpinDetector(rule_run.began)
-        self._stalls = StallDetector(execution.time.now)
+        self.watchdog = Watchdog(execution, rule_run, self, self._queue, runtime, self._log)
         self.pauses = Pauses(execution, self._log, 0)
         self.interrupter = Interrupter(execution, self, rule_run.injector, runtime, self._log)
         self.running: Task | None = None
@@ -160,6 +151,16 @@ class Scheduler:
         has_others = bool(self._queue) or self._processes.procedure.alarm[0] < inf
         return self.running is not None or (has_others and not self.is_scheduling)
 
+    @property
+    def has_timed_end(self) -> bool:
+        """Whether a pause, a cut-off or ``stop_after`` will end at a known time."""
+        return bool(self.pauses.active) or self._stop_at < inf
+
+    @property
+    def waits_for_model(self) -> bool:
+        """Whether a step of the model can end the wait of a task."""
+        return bool(self._conditions())
+
     def other_threads(self) -> list[threading.Thread]:
         """Return those of the present process, except its main thread."""
         client = self.present.client
@@ -181,7 +182,7 @@ class Scheduler:
         self.options = options
         self._stop_at = inf if options.stop_after is None else began + options.stop_after
         self.pauses = Pauses(self._execution, self._log, options.pause)
-        self._stalls.note_progress(began)
+        self.watchdog.stalls.note_progress(began)
         numbered = {self._log.add_client(): each for each in functions}
         self.lifetimes.start_clients(numbered, Origin(lines, lines, ""))
         self.runs_clients = True
@@ -270,10 +271,10 @@ class Scheduler:
 
     def _note_end_of_turn(self, task: Task) -> None:
         __tracebackhide__ = True
-        self._stalls.note_turn(task)
+        self.watchdog.stalls.note_turn(task)
         self.lifetimes.wake_blocked(task)
         if self.lifetimes.end_finished_clients():
-            self._stalls.note_progress(self.now)
+            self.watchdog.stalls.note_progress(self.now)
         is_blocked = task.has_ended or (task.wait is not None and task.wait.is_local)
         hands_over = task.kind is TaskKind.CONNECTION or (
             is_blocked and task.kind is not TaskKind.BACKGROUND
@@ -313,13 +314,13 @@ class Scheduler:
     @contextmanager
     def _handing_over(self) -> Iterator[None]:
         """Keep the state of the caller's present call from the tasks that run in the block."""
-        with self._rule_run.outside_call(), self._execution.kubectl.for_other_client():
+        with self._rule_run.calls.outside_call(), self._execution.kubectl.for_other_client():
             yield
 
     def _position_in_own_code(self) -> int | None:
         """The procedure may block in real time, unless that holds up its threads."""
         is_watched = self.running is not None or (self.has_threads and not _is_in_subprocess())
-        is_own = is_watched and self.present.is_current and self._rule_run.is_in_own_code
+        is_own = is_watched and self.present.is_current and self._rule_run.calls.is_in_own_code
         log = self._rule_run.log
         return len(log.records) + log.library_work if is_own else None
 
@@ -334,7 +335,7 @@ class Scheduler:
         while time.now < self._stop_at:
             for client in self.pauses.end_due():
                 self._defer_timeouts(client, 0)
-                self._spins.note_pause(client, time.now)
+                self.watchdog.spins.note_pause(client, time.now)
             for process in self._with_alarm():
                 ring_alarm(process, time.now)
             is_handed_over = successor is not None and successor is not self._looking
@@ -355,39 +356,22 @@ class Scheduler:
             return
         time = self._execution.time
         stop = self._next_stop()
-        clients = clients_among(self._queue)
-        is_stuck = self._is_open_ended() and self._stalls.is_blocked_forever(clients, time.now)
-        if is_stuck and not self._may_cluster_end_wait():
+        if self.watchdog.is_deadlock():
             raise deadlock_error(self._queue, self._processes.stale_variables)
         if stop < inf:
             time.step_until(self._has_one_woken, stop)
             return
-        limit = time.now + MAX_QUIET_SECONDS + self._longest_lease()
+        limit = time.now + self.watchdog.longest_quiet_wait()
         has_woken = self._conditions() and time.step_until(self._has_one_woken, limit)
         has_time_left = not has_woken and self._conditions() and self._rule_run.has_time_left
-        goes_on = has_woken or has_time_left or self._may_cluster_end_wait()
+        goes_on = has_woken or has_time_left or self.watchdog.may_cluster_end_wait()
         if not (goes_on or workers.answer(self._wake_from_outside)):
             raise deadlock_error(self._queue, self._processes.stale_variables)
-
-    def _may_cluster_end_wait(self) -> bool:
-        quiet_seconds = self._stalls.quiet_seconds(self._execution.time.now)
-        return bool(self._conditions()) and may_end_quiet_wait(self._execution, quiet_seconds)
 
     def _with_alarm(self) -> list[Process]:
         """Return the processes that have one, and whose main threads wait for their turn."""
         processes = (each.process for each in self._queue if not each.has_ended)
         return [each for each in processes if each is not None and each.alarm[0] < inf]
-
-    def _longest_lease(self) -> int:
-        return max((each.seconds for each in live_leases(self._execution)), default=0)
-
-    def _is_open_ended(self) -> bool:
-        """Return whether nothing but the clients themselves ends the wait for them."""
-        is_open = not (self.pauses.active or self._rule_run.has_deadline or self._stop_at < inf)
-        if not is_open:
-            self._rule_run.check_deadline()
-            self._stalls.note_progress(self._execution.time.now)
-        return is_open
 
     def _wake_from_outside(self) -> bool:
         """Return whether a task can go on, after what real threads and processes have done."""
@@ -477,16 +461,16 @@ class Scheduler:
         task = self.present
         now = self._execution.time.now
         self._log.note_duration(deadline - now)
-        self._spins.note_wait(task)
+        self.watchdog.spins.note_wait(task)
         if is_users and condition is not None:
             condition = partial(self._processes.call_in, task.client, condition)
         wait = Wait(deadline, condition, now + MAX_POLLED_SECONDS if is_users else -inf)
         if is_users:
-            self._stalls.note_clock_read(now)
+            self.watchdog.stalls.note_clock_read(now)
         self._move_to_end(task)
         self.suspend(wait)
-        if not wait.is_met and task.principal in self._calls:
-            self.pauses.note_timeout(self._calls[task.principal])
+        if not wait.is_met and (call := self.watchdog.last_call(task.principal)) is not None:
+            self.pauses.note_timeout(call)
         return wait.is_met
 
     def block(
@@ -496,21 +480,20 @@ class Scheduler:
         __tracebackhide__ = True
         task = self.present
         time = self._execution.time
-        self._waits_without_call += 1
-        self._runtime.check_limit(Limit.WAITS, self._waits_without_call)
+        self.watchdog.note_local_wait()
         if seconds <= 0 or is_ready():
-            if spin := self._spins.seconds_for_poll(task, time.now):
-                self._rule_run.note_wait(sys._getframe())
+            if spin := self.watchdog.spins.seconds_for_poll(task, time.now):
+                self._rule_run.calls.note_wait(sys._getframe())
                 self.suspend(Wait(time.now + spin, is_local=True))
             return bool(is_ready())
-        self._rule_run.note_wait(sys._getframe())
+        self._rule_run.calls.note_wait(sys._getframe())
         deadline = inf if seconds == inf else time.after(seconds)
         wait = Wait(deadline, is_ready, -inf, is_local=not reads_model)
         while not wait.evaluate() and time.now < wait.deadline:
             self._move_to_end(task)
             self.suspend(wait)
         if not wait.is_met:
-            self._spins.note_wait(task)
+            self.watchdog.spins.note_wait(task)
         return wait.is_met
 
     def suspend(self, wait: Wait | None = None) -> None:
@@ -547,34 +530,11 @@ class Scheduler:
         if fatal is not None:
             self._rule_run.stop(AssertionError(f"it is ended by {name_of(fatal)}"))
 
-    def note_clock_read(self) -> None:
-        """Record that the running task has read the clock."""
-        if not self.present.is_background:
-            self._stalls.note_clock_read(self._execution.time.now)
-
-    def last_call(self) -> CallRecord | None:
-        """Return the latest call or read of the running task."""
-        return self._calls.get(self.present)
-
     def refuse_if_abandoned(self, caller: FrameType) -> None:
         """Keep the ``finally`` blocks of the remaining tasks from changing a failed run."""
         __tracebackhide__ = True
         if self.lifetimes.are_abandoned:
             self.present.unwind(caller)
-
-    def note_call(self, call: CallRecord, caller: FrameType) -> None:
-        """Record that the running task begins a call."""
-        __tracebackhide__ = True
-        task = self.present.principal
-        self._waits_without_call = 0
-        previous = self._calls.get(task)
-        self._calls[task] = call
-        if previous is not None:  # a read has its result only by now
-            self._check_progress(previous, caller)
-
-    def note_procedures_call(self) -> None:
-        """Record that the procedure itself begins a call."""
-        self._waits_without_call = 0
 
     def look_for_rivals(self, when: When) -> bool:
         """Evaluate invariants and conditions, and return whether another task could run now.
@@ -615,6 +575,14 @@ class Scheduler:
             self._move_to_end(each)
         self._suspend_at(when)
 
+    def slow_down(self, seconds: float) -> None:
+        """Let that time pass for a task that spins, without the timeouts of its client."""
+        __tracebackhide__ = True
+        task = self.present
+        self._defer_timeouts(task.client, seconds)
+        self._move_to_end(task)
+        self.suspend(Wait(self.now + seconds))
+
     def _suspend_at(self, when: When) -> None:
         __tracebackhide__ = True
         with ExitStack() as unchecked:
@@ -627,35 +595,6 @@ class Scheduler:
         for task in self._queue:
             if task.client == client and task.sender is not None:
                 task.sender.defer_timeouts(self._execution.time.now, seconds + TIMEOUT_DELAY)
-
-    def _check_progress(self, call: CallRecord, caller: FrameType) -> None:
-        """Slow down a task that spins, and end the run if no client would ever finish."""
-        __tracebackhide__ = True
-        task = self.present
-        principal = task.principal
-        now = self._execution.time.now
-        if self._is_open_ended() and not task.is_ending:
-            # Reading variables is slow, and only the clients of `concurrently` are judged by them.
-            is_judged = self.runs_clients and not principal.is_background
-            counters = counters_in(principal.present_frames(caller)) if is_judged else ()
-            self._stalls.note_call(principal, call, counters, now)
-            if not task.is_background:
-                self._stop_if_stuck(caller)
-        if seconds := self._spins.seconds_for(principal, call, now):
-            self._defer_timeouts(task.client, seconds)
-            self._move_to_end(task)
-            self.suspend(Wait(now + seconds))
-
-    def _stop_if_stuck(self, caller: FrameType) -> None:
-        __tracebackhide__ = True
-        now = self._execution.time.now
-        if not self._stalls.are_stuck(self._queue, self._calls, caller, now, self._longest_lease()):
-            return
-        clients = clients_among(self._queue)
-        self._log.stuck.extend(self._calls[each] for each in clients)
-        names = " and ".join(each.name for each in clients)
-        verb = "waits" if len(clients) == 1 else "wait"
-        self._rule_run.stop(AssertionError(f"it never finishes: {names} {verb} forever"))
 
 
 def _is_in_subprocess() -> bool:

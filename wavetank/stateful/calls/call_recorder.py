@@ -1,0 +1,452 @@
+"""Records the calls that one call of a rule makes, and passes the places around each.
+
+Each method that the rule calls reports here (``runtime/rule_calls.py``). So do the calls of a
+procedure's concurrent clients, which also pass through their scheduler. ``injector.py`` decides
+what happens at those places.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+from types import CodeType, FrameType
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from attrs import evolve
+
+from wavetank.core.traces.disturbances import is_disturbance
+from wavetank.core.traces.places import (
+    Injection,
+    Interruption,
+    Place,
+    When,
+    format_seconds,
+)
+from wavetank.stateful.calls.call_records import NOTHING_TO_CHANGE, CallRecord
+from wavetank.stateful.calls.concurrency.call_texts import describe_request
+from wavetank.stateful.calls.concurrency.tasks import TaskKind
+from wavetank.stateful.calls.endless_loops import LoopDetector
+from wavetank.stateful.calls.stages import Stage
+from wavetank.stateful.calls.unwinding import (
+    Unwind,
+)
+from wavetank.stateful.options.rule_options import RuleOptions
+from wavetank.stateful.runtime.run_status import RunPhase
+from wavetank.stateful.user_code.call_sites import (
+    STATE_READ,
+    CallName,
+    CallSite,
+    SourceLine,
+    call_stack,
+    method_of,
+    site_of,
+)
+
+if TYPE_CHECKING:
+    from wavetank.stateful.calls.rule_run import RuleRun
+    from wavetank.stateful.execution.execution import Execution
+
+LOCK_CALL = "Lock.acquire"
+"""Stands for a call where a task takes a second lock."""
+
+
+class PresentCall(NamedTuple):
+    """A call of the rule, and the time and the number of the run's actions when it began.
+
+    ``position`` is that of its ``record`` in the log.
+    """
+
+    name: str
+    number: int
+    record: CallRecord
+    position: int
+    clock: int
+    steps: int
+
+    def place(self, when: When, second: int = 0) -> Place:
+        """Return one of its places."""
+        return Place(self.name, self.number, when, second)
+
+
+class CallRecorder:
+    """Those of a ``rule_run``, whose function has this ``code``. ``call`` is the present one."""
+
+    def __init__(
+        self,
+        execution: Execution[Any],
+        rule_run: RuleRun,
+        options: RuleOptions,
+        code: CodeType | None,
+    ) -> None:
+        self._execution = execution
+        self._rule_run = rule_run
+        self._options = options
+        self._code = code
+        self._running = execution.running
+        self.call: PresentCall | None = None
+        self._calls_by_name: Counter[str] = Counter()
+        self._loops = LoopDetector(options)
+        self._unshown_contents: list[tuple[CallRecord, str]] = []
+
+    # The present call.
+
+    @property
+    def present_call(self) -> CallRecord | None:
+        """The record of the call that a procedure, or one of its clients, is making."""
+        return self.call.record if self.call and self._lists_calls else None
+
+    @property
+    def _lists_calls(self) -> bool:
+        """Whether a report shows its calls."""
+        return self._rule_run.is_procedure or self._execution.phase is RunPhase.TEARDOWN
+
+    @property
+    def is_in_own_code(self) -> bool:
+        """Whether a call that is made now is the rule's, and not part of a call or an invariant."""
+        clients = self._rule_run.clients
+        if self.call is not None or (clients and clients.is_scheduling and not clients.running):
+            return False
+        is_unwinding = clients is not None and (
+            clients.lifetimes.are_abandoned or self._rule_run.is_stopped
+        )
+        return self._execution.running == self._running or bool(is_unwinding)
+
+    @property
+    def second(self) -> float:
+        """The time since the rule was called."""
+        return self._execution.time.now - self._rule_run.began
+
+    @contextmanager
+    def outside_call(self) -> Iterator[None]:
+        """Put the present call aside, while other clients make theirs."""
+        call = self.call
+        self.call = None
+        try:
+            yield
+        finally:
+            self.call = call
+
+    def show_contents(self) -> None:
+        """Add to the calls so far what they have sent, which only the report of a race shows."""
+        for record, contents in self._unshown_contents:
+            record.note_contents(contents)
+
+    # Between calls.
+
+    def note_read(self, caller: FrameType) -> None:
+        """End a procedure that reads the state or the clock forever, and makes no call."""
+        __tracebackhide__ = True
+        if self._options.is_procedure and self.is_in_own_code:
+            self._continue_unwinding(caller)
+            if problem := self._loops.note_read(caller, self._rule_run.stopper.runner):
+                self._rule_run.stop(AssertionError(f"it never finishes: {problem}"))
+
+    def note_wait(self, caller: FrameType) -> None:
+        """Record that a procedure or one of its tasks is about to depend on the others."""
+        __tracebackhide__ = True
+        self._continue_unwinding(caller)
+        self._loops.note_progress()
+
+    def _continue_unwinding(self, caller: FrameType) -> None:
+        __tracebackhide__ = True
+        if (clients := self._rule_run.running_clients) is not None:
+            clients.refuse_if_abandoned(caller)
+        self._rule_run.stopper.refuse_if_stopped(caller)
+
+    def pass_lock_point(self, caller: FrameType) -> None:
+        """Pass the switch point of a task that holds one lock, and is about to take another."""
+        __tracebackhide__ = True
+        assert self._rule_run.clients is not None
+        with self._rule_run.halting:
+            self._continue_unwinding(caller)
+            self._rule_run.clients.interrupter.pass_lock_point(
+                self._record_of_task(LOCK_CALL, caller)
+            )
+
+    def _check_progress(self, name: CallName, site: CallSite) -> None:
+        """End a procedure that loops forever, or a plain rule that an injection makes do so."""
+        __tracebackhide__ = True
+        if not (self._options.is_procedure or self._rule_run.log.injected):
+            return
+        self._rule_run.check_deadline()
+        clock = self._execution.time.clock
+        if problem := self._loops.note_call(name, site, clock):
+            self._rule_run.stop(AssertionError(f"it never finishes: {problem}"))
+
+    # One call.
+
+    def sleep(self, seconds: float, caller: FrameType) -> None:
+        """Make the call ``time.sleep``."""
+        __tracebackhide__ = True
+        with self.making_call(CallName(f"time.sleep({format_seconds(seconds)})"), caller):
+            self._execution.time.sleep(seconds)
+            self.noted(None)
+
+    def wait_as_call(self, name: str, seconds: int) -> None:
+        """Record a wait that is no call of the user's, and let the time pass."""
+        with self._in_call(self.new_record(name, ())) as call:
+            self._pass_time(seconds)
+            call.record.result = ""
+
+    def _pass_time(self, seconds: int) -> None:
+        """Take the steps of a wait that the user's code has not asked for."""
+        __tracebackhide__ = True
+        time = self._execution.time
+        if (
+            self._options.has_fixtures
+            and self._rule_run.clients
+            and self._rule_run.clients.has_threads
+        ):
+            time.run_for(seconds)
+        else:
+            time.take_fair_steps(time.timing.run_for(seconds))
+
+    def read_in_client[T](self, read: Callable[[], T], caller: FrameType) -> T:
+        """Read the state as a call of the running client, at which nothing can be injected."""
+        __tracebackhide__ = True
+        self._continue_unwinding(caller)
+        with self._rule_run.halting:
+            record = self._begin_call(CallName(STATE_READ), caller)
+            record.result = f"clock={self._execution.time.clock}"
+            self._rule_run.log.records.append(record)
+            state = read()
+            assert self._rule_run.clients is not None
+            self._rule_run.clients.interrupter.after_call(record)
+        return state
+
+    @contextmanager
+    def making_call(
+        self, name: CallName, caller: FrameType, site: CallSite = ()
+    ) -> Iterator[CallRecord]:
+        """Run the block as one call of the rule, after what is planned before it.
+
+        A ``site`` stands for the caller's lines, if the user's code does not make the call.
+        """
+        __tracebackhide__ = True
+        with self._rule_run.halting:
+            yield from self._make_call(name, caller, site)
+
+    def _make_call(self, name: CallName, caller: FrameType, site: CallSite) -> Iterator[CallRecord]:
+        __tracebackhide__ = True
+        self._continue_unwinding(caller)
+        if self._rule_run.is_procedure:
+            self._rule_run.foreign_clocks.look()
+        record = self._begin_call(name, caller)
+        if site:
+            record.site = record.stack = site
+        try:
+            self._pass_held_write_before(record)
+            with self._in_call(record) as call:
+                self._delay(call)
+                place = call.place(When.BEFORE)
+                while (fault := self._rule_run.injector.visit(place)) is not None:
+                    self._execution.advance_within_call(fault)
+                yield record
+            self._pass_held_write(call.place(When.AFTER), record)
+        except Exception as error:
+            if self._options.is_procedure and self._rule_run._errors.is_violation(error):
+                self._rule_run.stopper.note_error(error)
+            else:
+                record.result = f"raised {type(error).__name__}"
+            raise
+        except BaseException as error:  # such as Ctrl-C, which no handler may swallow
+            is_own = (
+                self._rule_run.runtime is None
+                or error is self._rule_run.runtime.processes.present.raised
+            )
+            if not (is_own or isinstance(error, Unwind | SystemExit)):
+                self._rule_run.stopper.note_error(error)
+            raise
+        if (clients := self._rule_run.running_clients) is not None:
+            clients.interrupter.after_call(record)
+        elif self._rule_run.clients is not None and method_of(name) != "concurrently":
+            self._rule_run.clients.interrupter.pass_procedures_point(record, When.AFTER)
+
+    def _begin_call(self, name: CallName, caller: FrameType) -> CallRecord:
+        """Return the record of a call, once it is its turn. End a rule that never finishes."""
+        __tracebackhide__ = True
+        if self._rule_run.clients is None or self._rule_run.clients.running is None:
+            record = self.record_here(str(name), caller)
+            self._check_progress(name, record.site)
+            self._note_stack(record.stack, caller)
+            if self._rule_run.clients is not None and method_of(name) != "concurrently":
+                self._rule_run.clients.watchdog.note_procedures_call()
+                self._rule_run.clients.interrupter.pass_procedures_point(record, When.BEFORE)
+                record.note_start(self.second, len(self._execution.run.actions))
+            return record
+        self._rule_run.check_deadline()
+        self._loops.note_progress()
+        record = self._record_of_task(str(name), caller)
+        self._note_stack(record.stack, caller)
+        if self._rule_run.clients.present.kind is TaskKind.CONNECTION:
+            self._rule_run.remarks.note_call(self._rule_run.clients.present, record)
+        self._rule_run.clients.watchdog.note_call(record, caller)
+        self._rule_run.clients.interrupter.before_call(record)
+        record.note_start(self.second, len(self._execution.run.actions))
+        return record
+
+    def _note_stack(self, stack: Sequence[SourceLine], caller: FrameType) -> None:
+        """A library that makes a call is a part of the program. End an endless recursion."""
+        __tracebackhide__ = True
+        if self._rule_run.runtime is not None:
+            self._rule_run.runtime.processes.modules.note_files([each.file for each in stack])
+            self._rule_run.runtime.check_depth(caller, self._rule_run.stopper.runner)
+
+    def _delay(self, call: PresentCall) -> None:
+        """Let the planned time pass before a call. It is no part of that call, and has no place."""
+        __tracebackhide__ = True
+        if not (seconds := self._rule_run.injector.delay_before(call)):
+            return
+        execution = self._execution
+        self.call = None
+        self._pass_time(seconds)
+        self.call = call._replace(clock=execution.time.clock, steps=len(execution.run.actions))
+        call.record.note_start(self.second, self.call.steps)
+
+    def _place_before(self, record: CallRecord) -> Place:
+        """Return the first place of a call that is about to be made."""
+        if (clients := self._rule_run.running_clients) is not None:
+            return clients.interrupter.place_of(record, When.BEFORE)
+        return Place(record.name, self._calls_by_name[record.name] + 1, When.BEFORE)
+
+    @contextmanager
+    def _in_call(self, record: CallRecord) -> Iterator[PresentCall]:
+        execution = self._execution
+        place = self._place_before(record)
+        name = place.call
+        number = self._calls_by_name[name] = place.number
+        position = len(self._rule_run.log.records)
+        self._rule_run.log.calls.append(name)
+        self._rule_run.log.records.append(record)
+        self.call = call = PresentCall(
+            name, number, record, position, execution.time.clock, record.steps
+        )
+        try:
+            yield call
+        finally:
+            self.call = None
+            run = execution.run
+            contents = describe_request(record.name, run, record.steps)
+            if self._rule_run.log.clients is not None:
+                record.note_contents(contents)
+            elif contents:
+                self._unshown_contents.append((record, contents))
+            if self._options.is_procedure and not self._rule_run.log.injected:
+                actions = () if self._rule_run.log.clients else run.actions[call.steps :]
+                if any(is_disturbance(run.model, each) for each in actions):
+                    self._rule_run.log.last_change = name, record.site
+            if (places := self._rule_run.injector.place_list) is not None:
+                # The time of a client's wait passes in `concurrently`.
+                waited = 0 if record.client else execution.time.clock - call.clock
+                places.note_end_of_call(position, waited)
+
+    def note_result(self, result: object) -> None:
+        """Visit the place after the present call."""
+        __tracebackhide__ = True
+        assert self.call is not None
+        if self._lists_calls:
+            self.noted(result)
+        if self._options.is_procedure and len(self._execution.run.actions) > self.call.steps:
+            self._rule_run.injector.visit(self.call.place(When.AFTER))
+
+    def noted[T](self, result: T) -> T:
+        """Return the result of the present call, and remember it if it is a failure."""
+        assert self.call is not None
+        record = self.call.record
+        record.note_result(result, self._execution.kubectl.error, is_short=self._lists_calls)
+        has_waited = (
+            self.call.position + 1 < len(self._rule_run.log.records) or self.second > record.second
+        )
+        if record.client and has_waited and record.result and not record.injected:
+            record.note_answer(len(self._rule_run.log.records), self.second)
+        has_verdict = isinstance(result, bool) or type(result).__module__.startswith("wavetank.")
+        if has_verdict and not result:
+            if (places := self._rule_run.injector.place_list) is not None:
+                places.note_failed_call()
+            if record.result != NOTHING_TO_CHANGE:
+                reason = record.error or repr(result)
+                self._rule_run.log.failed_call = (
+                    f"{record.name} on {record.first_line} returned: {reason}"
+                )
+        return result
+
+    # Records.
+
+    def record_here(self, name: str, caller: FrameType) -> CallRecord:
+        """Return the record of what the procedure or its running task does in this frame."""
+        if self._rule_run.running_clients is not None:
+            return self._record_of_task(name, caller)
+        stack = call_stack(caller, self._code)
+        return evolve(self.new_record(name, site_of(stack)), stack=stack)
+
+    def _record_of_task(self, name: str, caller: FrameType) -> CallRecord:
+        assert self._rule_run.runtime is not None
+        assert self._rule_run.clients is not None
+        task = self._rule_run.clients.present.principal
+        origin = self._rule_run.runtime.origin(caller)
+        thread = task.name.partition(" of ")[0]
+        is_thread = task.kind is TaskKind.THREAD and not task.is_librarys_thread
+        return evolve(
+            self.new_record(name, site_of(origin.lines)),
+            stack=origin.stack,
+            client=self._rule_run.clients.present.client,
+            function=f"{origin.function}, {thread}" if is_thread else origin.function,
+            routine=origin.routine,
+            is_background=task.is_background,
+        )
+
+    def new_record(self, name: str, site: CallSite) -> CallRecord:
+        """Return the record of a call that begins now."""
+        is_of_fixture = self._rule_run.stage is Stage.FIXTURES or self._is_in_fixtures_task
+        steps = len(self._execution.run.actions)
+        home = self._rule_run.log.file or self._rule_run.file
+        return CallRecord(name, site, self.second, steps, is_of_fixture=is_of_fixture, home=home)
+
+    @property
+    def _is_in_fixtures_task(self) -> bool:
+        task = self._rule_run.clients and self._rule_run.clients.running
+        if task and (task.serves_fixture or task.kind is TaskKind.CONNECTION):
+            return task.serves_fixture
+        return (
+            self._rule_run.runtime is not None and self._rule_run.runtime.is_in_fixtures_coroutine
+        )
+
+    # The events of the network.
+
+    def pass_reply(self) -> None:
+        """Pass the point at which a client can be cut off from the reply to the present call."""
+        if self.call is not None and (clients := self._rule_run.running_clients) is not None:
+            clients.interrupter.pass_cut_off_point(self.call.record, self.call.place(When.AFTER))
+
+    def note_step(self) -> None:
+        """Record which client, if any, is about to take an action."""
+        if self.call is not None and self.call.record.client:
+            self._rule_run.log.client_calls[len(self._execution.run.actions)] = self.call.record
+
+    def note_loss(self, *, is_reply: bool) -> None:
+        """Record that the request of the present call, or its reply, does not arrive."""
+        assert self.call is not None
+        self._rule_run.log.losses.append(
+            (len(self._execution.run.actions), self.call.record, is_reply)
+        )
+
+    def _pass_held_write_before(self, call: CallRecord) -> None:
+        """This place differs from that after the last call only by a read of the state."""
+        __tracebackhide__ = True
+        steps = len(self._execution.run.actions)
+        if (
+            self._rule_run.injector.held_write is not None
+            and self._execution.steps_before_read == steps
+        ):
+            self._pass_held_write(self._place_before(call), call)
+            call.note_start(self.second, len(self._execution.run.actions))
+
+    def _pass_held_write(self, place: Place, call: CallRecord) -> None:
+        """Let the held write arrive as a call of its own, if that is planned here."""
+        __tracebackhide__ = True
+        if (held := self._rule_run.injector.arriving_write(place, call)) is not None:
+            record = held.new_record(self.second, len(self._execution.run.actions))
+            with self._in_call(record):
+                self._rule_run.injector.record(Injection(place, Interruption.LATE_WRITE))
+                held.arrive(self._execution, record, place.when)
