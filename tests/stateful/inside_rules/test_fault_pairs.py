@@ -1,6 +1,7 @@
 """A procedure of Raft or etcd gets pairs of faults in the initial state, whatever the seed."""
 
 import re
+from functools import partial
 
 import pytest
 
@@ -115,6 +116,6 @@ def test_long_runs_get_fewer_pairs():
 def test_the_work_of_libraries_limits_the_pairs(monkeypatch):
     usual = pairs_in(run_test(writer()))
     monkeypatch.setattr(
-        "wavetank.stateful.calls.rule_run.RuleLog", lambda: RuleLog(library_work=1_000)
+        "wavetank.stateful.calls.rule_run.RuleLog", partial(RuleLog, library_work=1_000)
     )
     assert 0 < pairs_in(run_test(writer())) < usual / 2
