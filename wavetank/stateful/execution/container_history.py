@@ -199,7 +199,7 @@ def _exits_in_status(pod: Pod) -> Iterator[tuple[str, str, int, Terminated]]:
 
 def _reported_exits(model: Model[Any], step: _Step, sandbox: Sandbox) -> dict[str, Terminated]:
     """A kubelet can stop a pod, report that and delete the object in one step of a run."""
-    exits = {}
+    exits: dict[str, Terminated] = {}
     for _, transition in model.transitions(step.before, step.action):
         pod = control_plane_of(transition.state).object(Pod, sandbox.key)
         if pod is not None and pod.metadata.uid == sandbox.uid:
