@@ -158,9 +158,7 @@ class KubeServer:
         for each in self._execution.plane.config.objects:
             kind = KINDS.get(each.kind)
             if kind and (kind.plural, each.metadata.namespace, each.metadata.name) == wanted:
-                return (
-                    "; the cluster starts with it (from manifests, config or the built-in example)"
-                )
+                return "; the cluster starts with it (from manifests or config)"
         return ""
 
     def _note_write(self, access: AccessAttributes, response: ServerResponse, text: str) -> None:
