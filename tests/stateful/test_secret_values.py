@@ -20,6 +20,7 @@ from wavetank.core.secrets.secret_texts import hide_in_message
 from wavetank.core.traces.replay import replay, run_enabled_steps
 from wavetank.core.traces.trace_file import dump_trace, load_trace
 from wavetank.manifests.inventory.initial_objects import as_initial_object
+from wavetank.plugin.safe_comparisons import explain_without_values
 from wavetank.stateful import EtcdMachine, KubeMachine, procedure
 from wavetank.stateful.passes.statistics import pop_totals
 from wavetank.stateful.runner import run_machine_test
@@ -186,6 +187,15 @@ def test_no_output_and_no_file_has_a_value(manifest, tmp_path, wavetank):
     again.assert_outcomes(failed=3)
     assert again.stdout.str().count("still violated") >= 2
     assert_has_no_value(again.stdout.str())
+
+
+def test_a_value_in_base64_is_visibly_hidden(manifest, tank_simulation, pytestconfig):
+    tank_simulation(manifests="db.yaml")
+    first = {"value": encoded(VALUES["password"])}
+    second = {"value": encoded(b"app:" + VALUES["password"])}
+    assert hide_in_message(f"{first} {second}") == "{'value': 'redacted'} {'value': 'redacted'}"
+    explanations = explain_without_values(pytestconfig, "==", first, second)
+    assert explanations[0][0] == "{'value': 'redacted_1'} == {'value': 'redacted_2'}"
 
 
 def stored_by(machine):

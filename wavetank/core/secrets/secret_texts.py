@@ -153,9 +153,17 @@ def _hide_literal_passwords(text: str) -> str:
 
 
 def replace_values(
-    text: str, spellings: Mapping[str, str], placeholder: Callable[[str], str | None]
+    text: str,
+    spellings: Mapping[str, str],
+    placeholder: Callable[[str], str | None],
+    *,
+    keeps_base64: bool = True,
 ) -> str:
-    """Replace each spelling, also inside base64. A value without a placeholder stays."""
+    """Replace each spelling, also inside base64. A value without a placeholder stays.
+
+    Unless it ``keeps_base64``, ``redacted`` replaces all of a base64 text that has a value. An
+    encoded placeholder would look like a value to a reader.
+    """
 
     def replace_plain(plain: str) -> str:
         found = sorted(filter(unindented(plain).__contains__, spellings), key=len, reverse=True)
@@ -168,7 +176,9 @@ def replace_values(
     def replace_encoded(found: re.Match[str]) -> str:
         decoded = decode_base64(found[0])
         hidden = decoded and replace_plain(decoded)
-        return found[0] if hidden == decoded else b64encode(hidden.encode()).decode()
+        if hidden == decoded:
+            return found[0]
+        return b64encode(hidden.encode()).decode() if keeps_base64 else REDACTED
 
     if not spellings or len(text) < MIN_SEARCHED_LENGTH:
         return text
@@ -214,7 +224,9 @@ def _hide_searched_values(text: str) -> str:
         return _hide_literal_passwords(text)
     text = _unwrapped(text)
     spellings = HIDDEN_IN_MESSAGES | {each: each for each in PUBLIC_TERMS if each in text}
-    hidden = replace_values(text, spellings, lambda e: e if e in PUBLIC_TERMS else REDACTED)
+    hidden = replace_values(
+        text, spellings, lambda e: e if e in PUBLIC_TERMS else REDACTED, keeps_base64=False
+    )
     parts = _ELLIPSIS.split(hidden)
     for index in range(1, len(parts), 2):
         parts[index - 1] = _hide_start_of_value(parts[index - 1])
