@@ -1,6 +1,7 @@
 """Whatever a program keeps from a run works in later runs, and in ordinary tests."""
 
 import asyncio
+import gc
 import os
 import queue
 import random
@@ -11,6 +12,7 @@ import socket
 import sys
 import threading
 import time
+import warnings
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from functools import partial
@@ -334,3 +336,66 @@ def test_a_procedure_sets_no_real_alarm():
     remaining = signal.getitimer(signal.ITIMER_REAL)[0]
     made_in_run(lambda: signal.alarm(100_000))
     assert 0 < signal.getitimer(signal.ITIMER_REAL)[0] <= remaining
+
+
+# Unfinished coroutines.
+
+
+@pytest.fixture
+def late_reports(monkeypatch):
+    """Collect what finalizers raise, and make their warnings errors."""
+    gc.collect()
+    reports = []
+    monkeypatch.setattr(sys, "unraisablehook", lambda each: reports.append(repr(each.exc_value)))
+    with warnings.catch_warnings(action="error"):
+        yield reports
+
+
+def run_without_closing(work):
+    asyncio.new_event_loop().run_until_complete(work)
+
+
+@pytest.mark.parametrize("run", [asyncio.run, run_without_closing])
+def test_the_coroutines_of_a_stopped_client_end_silently_with_its_run(run, late_reports):
+    tasks = []
+
+    async def work():
+        try:
+            await asyncio.sleep(1000)
+        finally:
+            await asyncio.sleep(1000)
+
+    async def main():
+        tasks.append(asyncio.create_task(work()))
+        await asyncio.sleep(1000)
+
+    def go(self):
+        self.concurrently(lambda: run(main()), stop_after=5, pause=0)
+
+    once(go)
+    assert [each.get_coro().cr_frame for each in tasks] == [None]
+    tasks.clear()
+    gc.collect()
+    assert late_reports == []
+
+
+def test_a_client_with_too_many_tasks_leaves_no_coroutine_unawaited(late_reports):
+    async def spawn():
+        while True:
+            asyncio.create_task(asyncio.sleep(1000))  # noqa: RUF006
+            await asyncio.sleep(0)
+
+    with pytest.raises(BadInput, match="tasks"):
+        once(lambda self: self.concurrently(spawn, pause=0))
+    gc.collect()
+    assert late_reports == []
+
+
+def test_the_error_of_a_finalizer_outside_a_run_is_reported(late_reports):
+    class Faulty:
+        def __del__(self):
+            raise ValueError
+
+    once(lambda self: asyncio.run(asyncio.sleep(1)))
+    Faulty()
+    assert late_reports == ["ValueError()"]

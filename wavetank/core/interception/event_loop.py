@@ -50,6 +50,12 @@ class DeterministicEventLoop(asyncio.SelectorEventLoop):
         if self.is_running() or not self._is_abandoned:
             super().call_exception_handler(context)
 
+    def __del__(self) -> None:
+        """A process that has ended had no need to close its loop."""
+        if self._is_abandoned and not self.is_running():
+            self.close()
+        super().__del__()
+
 
 class _LoopState:
     """Numbers the futures of a simulated loop, and knows whether a thread has woken it."""

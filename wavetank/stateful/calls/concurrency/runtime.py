@@ -15,7 +15,7 @@ from threading import Thread
 from types import FrameType
 from typing import TYPE_CHECKING, Any, NoReturn, Self
 
-from wavetank.core.interception.event_loop import DeterministicEventLoop, patch_event_loops
+from wavetank.core.interception.event_loop import patch_event_loops
 from wavetank.core.interception.host_names import LOOPBACK, format_address
 from wavetank.core.interception.locks import Locks
 from wavetank.core.interception.patches import Patches
@@ -25,6 +25,7 @@ from wavetank.core.interception.thread_pools import ThreadPools
 from wavetank.core.interception.thread_state import ThreadStates, real_thread_id
 from wavetank.core.interception.threads import patch_threads
 from wavetank.stateful.calls.concurrency.finalizers import silence_late_finalizers
+from wavetank.stateful.calls.concurrency.left_tasks import LeftTasks
 from wavetank.stateful.calls.concurrency.lock_watcher import LockWatcher
 from wavetank.stateful.calls.concurrency.origins import Origin
 from wavetank.stateful.calls.concurrency.peers import ClientEnd, Peer
@@ -81,13 +82,13 @@ class Runtime(ExitStack):
         self.network = SimulatedNetwork(self, execution.allowed_addresses)
         self.numbers: Counter[str] = Counter()
         self.file_changes = 0
+        self.left_tasks = LeftTasks()
         self.real_workers = RealWorkers(execution.test.state_of(UnansweredLines))
         self._execution = execution
         self._rule_run = rule_run
         self._real_thread = real_thread_id()
         self._connections: list[ClientEnd] = []
         self._coroutines: dict[asyncio.Task[Any], Origin] = {}
-        self._late_tasks: list[asyncio.Task[Any]] = []
         self._pools = ThreadPools(self, processes.owner_of_pool)
         self._thread_count = 0
         self._shared_loop: SharedLoop | None = None
@@ -226,12 +227,14 @@ class Runtime(ExitStack):
         """Remember the lines that have created a task of asyncio."""
         process = self._rule_run.process
         if real_thread_id() == self._real_thread and process is not None and process.is_alive:
+            is_of_procedure = self._rule_run.scheduler.present.kind is TaskKind.PROCEDURE
+            self.left_tasks.add(task, may_go_on=is_of_procedure)
             self.check_limit(Limit.TASKS, len(self._coroutines) + 1)
             self._work_for_caller()
             self._coroutines[task] = self.origin(sys._getframe(1))
             self._asyncio_tasks.add(task, sys._getframe(1))
         elif real_thread_id() == self._real_thread:  # asyncio would report it once it is freed
-            self._late_tasks.append(task)
+            self.left_tasks.add(task, may_go_on=False)
 
     def _work_for_caller(self) -> None:
         """The event loop of a library's thread runs the coroutines of several clients."""
@@ -420,15 +423,12 @@ class Runtime(ExitStack):
         loops = dict.fromkeys(each.get_loop() for each in self._coroutines if not each.done())
         return [each for each in loops if not (each.is_running() or each.is_closed())]
 
-    def end_process(self) -> None:
+    def end_process(self, *, is_killed: bool = False) -> None:
         """Let go of the connections, pools and loops of a procedure whose tasks have ended."""
         self._locks.release_all(lambda lock, holder: self.processes.is_modules_lock(lock))
         self._pools.forget_workers()
         for connection in self._connections:
             connection.end()
-        for coroutine in (*self._coroutines, *self._late_tasks):
-            if isinstance(loop := coroutine.get_loop(), DeterministicEventLoop):
-                loop.abandon()
+        self.left_tasks.abandon_loops(is_killed=is_killed)
         self._connections.clear()
         self._coroutines.clear()
-        self._late_tasks.clear()

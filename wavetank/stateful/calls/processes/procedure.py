@@ -12,6 +12,7 @@ from types import FrameType
 from typing import TYPE_CHECKING, Any
 
 from wavetank.stateful.calls.concurrency.finalizers import finalize_young_objects
+from wavetank.stateful.calls.concurrency.left_tasks import close_coroutine_of
 from wavetank.stateful.calls.concurrency.runtime import Runtime
 from wavetank.stateful.calls.concurrency.scheduler import Scheduler
 from wavetank.stateful.calls.concurrency.tasks import TaskKind
@@ -193,17 +194,40 @@ class ProcedureProcess:
             if self.is_killed:
                 runtime.release_locks_of(self._rule_run)
             self._processes.end(is_killed=self.is_killed, has_had_tasks=runtime.has_had_tasks)
-            runtime.end_process()
+            runtime.end_process(is_killed=self.is_killed)
             self.is_killed = False
         if problem := describe_asserted_variable(self._processes.changed, self._rule_run.file):
             self._rule_run.warn("variable", problem)
 
     def _run_finalizers(self, *, has_garbage: bool) -> None:
         """Run those of the ended processes now, while every call and wait is refused."""
-        with self._stopper.refusing_calls():
+        self._close_dead_tasks()
+        with warnings.catch_warnings(action="ignore"), self._stopper.refusing_calls():
             self._processes.drop_ended()
             if has_garbage:
                 finalize_young_objects()
+        self._close_dead_tasks()  # those that the finalizers have created
+
+    def _close_dead_tasks(self) -> None:
+        tasks = self.runtime.left_tasks.take_dead()
+        if not tasks:
+            return
+        with self._without_effect():
+            for task in tasks:
+                with self._stopper.refusing_calls():
+                    close_coroutine_of(task)
+            self.runtime.end_process()
+            for task in self.runtime.left_tasks.take_dead():  # the finally blocks created them
+                close_coroutine_of(task)
+
+    @contextmanager
+    def _without_effect(self) -> Iterator[None]:
+        """Undo what the code of an ended process stores in the block, and drop its warnings."""
+        with warnings.catch_warnings(action="ignore"), ExitStack() as stack:
+            stack.callback(restore_point(self._execution.machine))
+            stack.enter_context(self._processes.without_effect())
+            stack.enter_context(self._execution.kubectl.for_other_client())
+            yield
 
     # Kills.
 
@@ -232,10 +256,7 @@ class ProcedureProcess:
         """Let it end at last. Undo what its ``finally`` blocks store, and refuse their calls."""
         if not self.killed_code.halted:
             return
-        with warnings.catch_warnings(action="ignore"), ExitStack() as stack:
-            stack.callback(restore_point(self._execution.machine))
-            stack.enter_context(self._processes.without_effect())
-            stack.enter_context(self._execution.kubectl.for_other_client())
+        with self._without_effect(), ExitStack() as stack:
             while self.killed_code.halted:
                 stack.callback(self._unwind_halted, self.killed_code.halted.pop())
 

@@ -7,12 +7,11 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Coroutine
-from contextlib import suppress
 from contextvars import ContextVar, copy_context
 from typing import Any
 
 from wavetank.core.context_variables import with_own_variables
-from wavetank.stateful.calls.unwinding import MAX_CALLS_WHILE_UNWINDING, Unwind
+from wavetank.stateful.calls.concurrency.left_tasks import close_coroutine_of
 
 CALLS_USERS_FUNCTIONS = True
 """Simulates the loop while this module runs it."""
@@ -82,7 +81,7 @@ class SharedLoop:
         """The plugin that closes the loop would wait for them forever."""
         tasks = self._tasks_of(call)
         for task in tasks:
-            task.get_context().run(_close, task.get_coro())
+            close_coroutine_of(task)
             asyncio.Future.cancel(task)
         self._drop_callbacks(call, tasks)
 
@@ -93,11 +92,3 @@ def _stop_waiting(task: Any) -> None:
     for callback, _ in list(callbacks):
         if getattr(callback, "__self__", None) is task:
             future.remove_done_callback(callback)
-
-
-def _close(coroutine: Any) -> None:
-    """Each ``await`` in a ``finally`` block makes ``close`` raise, and suspends it again."""
-    for _ in range(MAX_CALLS_WHILE_UNWINDING):
-        with suppress(Exception, BaseExceptionGroup, asyncio.CancelledError, Unwind):
-            coroutine.close()
-            return
