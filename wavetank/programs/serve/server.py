@@ -30,7 +30,7 @@ from wavetank.http_api.handler import (
 from wavetank.http_api.tokens import TokenIssuer
 from wavetank.model.apiserver.admission.recorded_replies import PendingWebhookCall, WebhookReply
 from wavetank.model.apiserver.rendering import HttpResponse
-from wavetank.model.apiserver.watching import WatchEvent
+from wavetank.model.apiserver.watching import BOOKMARK_SECONDS, WatchEvent
 from wavetank.model.cluster.clients import Call
 from wavetank.programs.serve.connections import Connection, ResponseOrStream
 from wavetank.programs.serve.cross_origin import cross_origin_refusal_reason
@@ -39,7 +39,6 @@ from wavetank.programs.serve.faults import FaultInjector
 from wavetank.programs.serve.followed_logs import FollowedLogs
 from wavetank.programs.serve.session import Session
 from wavetank.programs.serve.time_mode import (
-    BOOKMARK_INTERVAL_S,
     CLIENT_QUIET_PERIOD_S,
     IDLE_LIMIT_S,
     JOB_TTL_GRACE_S,
@@ -251,7 +250,7 @@ class SessionServer:
             if fault_type is None:
                 continue
             events = self.session.deliver(name, twice=fault_type == "doubled")
-            if not events and self.session.now >= watch.marked + BOOKMARK_INTERVAL_S:
+            if not events and self.session.now >= watch.marked + BOOKMARK_SECONDS:
                 events = self.session.bookmark(name)
             ends = fault_type == "dropped" or self.session.is_over(name)
             if events and watch.converter is not None:

@@ -67,8 +67,6 @@ MAX_JOB_TTL_DELAY_S = 30.0
 IDLE_LIMIT_S = 60
 """Simulated seconds with only heartbeats after which time stops until the next request."""
 
-BOOKMARK_INTERVAL_S = 60
-"""Simulated seconds between bookmarks, for watch clients that accept them."""
 
 PENDING_TIMER_IDLE_LIMIT_S = 900
 """Replaces :data:`IDLE_LIMIT_S` while a timer is pending: a rollout may take ten minutes to
