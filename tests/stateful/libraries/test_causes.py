@@ -2,24 +2,31 @@
 
 import asyncio
 import logging
+import re
 import time
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import nullcontext
+from contextlib import nullcontext, suppress
 from functools import wraps
+from urllib.parse import urlsplit
 
+import aetcd
 import pytest
 from hypothesis.stateful import invariant
 from kubernetes import client
+from urllib3.exceptions import HTTPError
 
 from tests.stateful.apps import counterexample, deployment, run_test
-from tests.stateful.concurrency.machines import Kube, brief, failure_of, machine_of
+from tests.stateful.concurrency.machines import Kube, brief, config_map, failure_of, machine_of
 from tests.stateful.libraries.counter import add_one
 from wavetank import Behaviour, KubeConfig
 from wavetank.core.output.status_line import showing_test_progress
+from wavetank.core.traces.places import Injection, Place, When
 from wavetank.core.traces.trace_file import dump_trace
+from wavetank.model.cluster.pod_kills import RejectPod
 from wavetank.report.model_views.status_texts import describe_state
 from wavetank.report.terminal import format_brief_counterexample
 from wavetank.stateful import procedure
+from wavetank.stateful.user_code.call_sites import describe_injection
 
 pytestmark = pytest.mark.slow
 
@@ -39,6 +46,13 @@ class Failing(Empty):
 
 def connect(machine):
     return client.ApiClient(client.Configuration(host=machine.api_url))
+
+
+def in_loop(body):
+    def go(self):
+        asyncio.run(body(self))
+
+    return go
 
 
 def rows(trace):
@@ -66,6 +80,31 @@ def test_a_lease_that_has_ended_is_named_with_its_keys(renews):
     assert rows(trace)[-2] == f"{second} s {event}"
 
 
+@pytest.mark.parametrize("blocks", [False, True])
+def test_a_sleep_that_blocks_the_loop_of_a_leases_holder_is_named(blocks):
+    def go(self):
+        etcd = self.etcd_client()
+
+        async def hold():
+            etcd.put("owner", "a", lease=etcd.lease_grant(5).id)
+            etcd.lease_grant(7)  # it expires later, and deletes nothing
+            if blocks:
+                time.sleep(9)
+            else:
+                await asyncio.sleep(9)
+
+        async def other():
+            time.sleep(10)
+
+        self.concurrently(other, hold, pause=0)
+        assert etcd.get("owner").kvs
+
+    cause = brief(failure_of(go), "Cause")
+    expiry = r"at 5 s, lease \d+ \(TTL 5 s\) expires, which deletes owner; it was never renewed"
+    block = r"; time.sleep\(9\) on line \d+ blocks the event loop of client 2 \(hold\)"
+    assert re.fullmatch(expiry + (block if blocks else ""), cause)
+
+
 def test_a_lease_that_is_revoked_does_not_expire():
     def go(self):
         etcd = self.etcd_client()
@@ -88,6 +127,73 @@ def test_a_lease_object_that_is_not_renewed_is_named():
 
     cause = brief(failure_of(go, Empty), "Cause")
     assert cause.startswith("at 8 s, Lease default/leader (8 s) expires, since its holder a")
+
+
+def test_a_sleep_that_keeps_a_lease_object_from_being_renewed_is_named():
+    async def go(self):
+        spec = {"holderIdentity": "a", "leaseDurationSeconds": 8}
+        api = client.CoordinationV1Api(connect(self))
+        api.create_namespaced_lease("default", {"metadata": {"name": "leader"}, "spec": spec})
+        time.sleep(20)
+        raise AssertionError("no leader")
+
+    cause = brief(failure_of(in_loop(go), Empty), "Cause")
+    assert "has not renewed it; time.sleep(20) on line " in cause
+
+
+def test_an_injection_names_the_programs_line_and_not_the_tests():
+    async def go(self):
+        if self.kubectl.create(config_map("hits", n="0")):
+            try:
+                add_one(client.CoreV1Api(connect(self)))
+            except (client.ApiException, HTTPError) as error:
+                raise AssertionError("not counted") from error
+
+    cause = brief(failure_of(in_loop(go), Empty, lost_replies=True), "Cause")
+    assert "counter.py:" in cause
+    assert "line " not in cause
+
+
+def test_a_broken_watch_of_kubernetes_names_the_event_that_it_has_missed():
+    def go(self):
+        api = client.CoreV1Api(connect(self))
+        if not self.kubectl.create(config_map("b")):
+            return
+        events = []
+        with suppress(client.ApiException, HTTPError):
+            version = api.list_namespaced_config_map("default").metadata.resource_version
+            options = {"watch": True, "resource_version": version, "_preload_content": False}
+            stream = api.list_namespaced_config_map("default", timeout_seconds=5, **options)
+            if self.kubectl.delete("configmap/b"):
+                with suppress(HTTPError):
+                    events += stream
+                assert events
+
+    cause = brief(failure_of(go, Empty, lost_replies=True), "Cause")
+    assert " does not deliver DELETED b (resourceVersion " in cause
+
+
+def test_a_broken_watch_of_etcd_names_the_event_that_it_has_missed():
+    async def go(self):
+        async with aetcd.Client("127.0.0.1", urlsplit(self.etcd_url).port) as etcd:
+            try:
+                watch = await etcd.watch(b"a")
+                await etcd.put(b"a", b"1")
+            except Exception:
+                return
+            events = []
+            with suppress(aetcd.ClientError):
+                events.append(await anext(aiter(watch)))
+            assert events
+
+    cause = brief(failure_of(in_loop(go), lost_replies=True), "Cause")
+    assert " does not deliver put a=1@2" in cause
+
+
+def test_a_rejection_does_not_seem_to_precede_its_pod():
+    injection = Injection(Place("api.create(pods/a)", 1, When.BEFORE), RejectPod())
+    text = describe_injection(injection, "api.create", "line 9", is_second_run=False, victim="")
+    assert text == "a kubelet will reject the next pod at admission once line 9 calls api.create"
 
 
 def test_the_pods_and_the_counts_of_a_job_are_named():

@@ -104,7 +104,7 @@ def test_the_cause_names_the_status_and_the_trace_replays(code):
 
     trace = failure_of(read, Empty, lost_replies=True)
     assert interruptions(trace) == [f"{code} response"]
-    assert f"the API server answers {code} when line " in brief(trace, "Cause")
+    assert f"the API server answers {code} when machines.py:" in brief(trace, "Cause")
     assert replays(trace, read, Empty, lost_replies=True)
 
 

@@ -213,6 +213,7 @@ def test_a_client_without_a_read_timeout_waits_forever_for_a_silent_watch():
     assert interruptions(trace) == ["silent watch"]
     cause = brief(trace, "Cause")
     assert "the watch falls silent when line " in cause
+    assert " does not deliver ADDED s (resourceVersion " in cause
     assert "set a read timeout or TCP keep-alive" in cause
     assert replays(trace, go, Empty, silent_watches=True)
 

@@ -7,6 +7,7 @@ what happens at those places.
 
 from __future__ import annotations
 
+import asyncio
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
@@ -179,7 +180,10 @@ class CallRecorder:
     def sleep(self, seconds: float, caller: FrameType) -> None:
         """Make the call ``time.sleep``."""
         __tracebackhide__ = True
-        with self.making_call(CallName(f"time.sleep({format_seconds(seconds)})"), caller):
+        name = CallName(f"time.sleep({format_seconds(seconds)})")
+        with self.making_call(name, caller) as record:
+            if asyncio._get_running_loop() is not None:
+                record.note_blocked_loop(seconds)
             self._execution.time.sleep(seconds)
             self.noted(None)
 
@@ -367,7 +371,7 @@ class CallRecorder:
             if record.result != NOTHING_TO_CHANGE:
                 reason = record.error or repr(result)
                 self._rule_run.log.failed_call = (
-                    f"{record.name} on {record.first_line} returned: {reason}"
+                    f"{record.name} on {record.programs_line} returned: {reason}"
                 )
         return result
 

@@ -16,6 +16,7 @@ from wavetank.stateful.user_code.call_sites import (
     CallSite,
     SourceLine,
     describe_injection,
+    is_users_file,
     method_of,
 )
 
@@ -48,6 +49,8 @@ class CallRecord:
     - ``is_killed``: its client was killed there, and the procedure went on.
     - ``home``: the file of the procedure or the test. A report names each other file.
     - ``interrupted``: if it only marks an interruption, the call before or after which that fell.
+    - ``blocked_seconds``: how long it has held up an event loop, if it is a blocking sleep in one.
+    - ``missed``: the events that a watch was about to deliver when it broke or fell silent.
     """
 
     name: str
@@ -71,6 +74,8 @@ class CallRecord:
     is_killed: bool = False
     home: str = ""
     interrupted: CallRecord | None = None
+    blocked_seconds: float = 0
+    missed: str = ""
 
     def __str__(self) -> str:
         if self.contents:
@@ -114,6 +119,13 @@ class CallRecord:
         """The user's outermost line that leads to it, or "" if it has none."""
         return self.site[0].seen_from(self.home) if self.site else ""
 
+    @property
+    def programs_line(self) -> str:
+        """Its ``first_line``, unless that calls the user's code in another file, which makes it."""
+        files = [each.file for each in self.site]
+        is_in_program = len(set(files)) > 1 and is_users_file(files[-1])
+        return self.line if is_in_program else self.first_line
+
     def by_caller_of(self, other: CallRecord) -> Self:
         """Return it with the client and the lines of another call."""
         return evolve(
@@ -149,7 +161,7 @@ class CallRecord:
         call = self.name
         if is_of_task and not (self.is_killed and injection.event is Interruption.KILL):
             call += f" in {self.caller}"
-        line = self.line if is_of_task else self.first_line
+        line = self.line if is_of_task else self.programs_line
         victim = self.caller if self.is_killed else self.victim
         return describe_injection(injection, call, line, is_second_run=is_second_run, victim=victim)
 
@@ -180,6 +192,14 @@ class CallRecord:
     def note_contents(self, contents: str) -> None:
         """Record what a client has sent."""
         self.contents = contents or self.contents
+
+    def note_blocked_loop(self, seconds: float) -> None:
+        """Record that no task of the caller's event loop runs for that long."""
+        self.blocked_seconds = seconds
+
+    def note_missed(self, events: str) -> None:
+        """Record what a watch has not delivered."""
+        self.missed = events
 
     def note_endpoint(self, member: int | None) -> None:
         """Record the member to which the call goes."""

@@ -64,7 +64,12 @@ from wavetank.model.etcd.requests import (
 )
 from wavetank.model.etcd.ticks import needs_ticks
 from wavetank.model.etcd.validation import request_validation_error
-from wavetank.model.etcd.watch_stream import WatchCreate, WatchResponse, is_empty_watch_range
+from wavetank.model.etcd.watch_stream import (
+    WatchCreate,
+    WatchedEvent,
+    WatchResponse,
+    is_empty_watch_range,
+)
 from wavetank.model.semantic_types import MemberId
 from wavetank.stateful.clients.network import Request, events_get_through, watch_break
 from wavetank.stateful.clients.stale_reads import slowest_member, stale_reply
@@ -530,6 +535,11 @@ class EtcdWatch:
         if found is None or not self._is_open or self._requires_leader:
             return None
         return leaderless_watch(self._name, self._client._state, found.server)
+
+    def _pending_events(self) -> tuple[WatchedEvent, ...]:
+        found = self._subscription
+        responses = () if found is None else found.received[self._polled :]
+        return tuple(event for each in responses for event in each.events)
 
     def _has_news(self) -> bool:
         found = self._subscription

@@ -8,7 +8,7 @@ from contextlib import contextmanager, nullcontext
 from math import inf
 from typing import Any, NoReturn
 
-from wavetank.core.traces.places import QUICK_FAILURE_SECONDS
+from wavetank.core.traces.places import QUICK_FAILURE_SECONDS, Interruption
 from wavetank.stateful.calls.call_records import CallRecord
 from wavetank.stateful.calls.concurrency.peers import Peer
 from wavetank.stateful.clients.network import (
@@ -29,6 +29,8 @@ BROKEN_CONNECTION = "the connection breaks"
 SERVER_DOWN = f"{BROKEN_CONNECTION}: the API server is down"
 GIVEN_UP = "the client gives up"
 SILENCE = "the connection is dropped without a reset, so nothing more arrives"
+
+_WATCH_FAILURES = (Interruption.BROKEN_WATCH, Interruption.SILENT_WATCH)
 
 
 class Outcome[T]:
@@ -125,13 +127,20 @@ class Calls:
         self._has_watch = True
         self._rule_run.injector.note_watch()
 
-    def deliver[T](self, name: str, target: str, take: Callable[[], Outcome[T]]) -> Outcome[T]:
+    def deliver[T](
+        self,
+        name: str,
+        target: str,
+        take: Callable[[], Outcome[T]],
+        describe_pending: Callable[[], str] = str,
+    ) -> Outcome[T]:
         """Make the call in which a watch gets its news. That waits while its client is cut off.
 
         If the watch falls silent instead, this returns once its client has noticed that.
+        ``describe_pending`` returns the events that the watch has yet to deliver, or "".
         """
         __tracebackhide__ = True
-        with self._making(name, target, target, is_read=True):
+        with self._making(name, target, target, is_read=True) as record:
             events_get_through(self.execution, inf)
             outcome: Outcome[T] = Outcome(None, GIVEN_UP, is_ok=False)
             is_watching = self._has_watch and not self.peer.is_closed
@@ -140,6 +149,8 @@ class Calls:
                 outcome = Outcome(None, SILENCE, is_ok=False)
             elif not self.peer.is_closed:
                 outcome = take()
+            if any(each.event in _WATCH_FAILURES for each in record.injected):
+                record.note_missed(describe_pending())
             self._rule_run.calls.note_result(outcome)
         if is_silent:
             self.peer.fall_silent()

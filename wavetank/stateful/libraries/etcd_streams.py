@@ -14,6 +14,7 @@ from wavetank.model.etcd.watch_stream import (
     INVALID_WATCH_ID,
     WatchCancel,
     WatchCreate,
+    WatchedEvent,
     WatchResponse,
     is_start_revision_rejected,
     split_into_fragments,
@@ -128,7 +129,10 @@ class _Watches:
             return None
         if (watch_id := self._watch_with_news()) is not None:
             take = partial(self._poll, watch_id)
-            return self._calls.deliver("etcd.watch_events", self._open[watch_id].key, take).response
+            opened = self._open[watch_id]
+            events = opened.watch._pending_events()  # a break discards them
+            pending = partial(_describe_events, events)
+            return self._calls.deliver("etcd.watch_events", opened.key, take, pending).response
         try:
             request = self._stream.next_request()
             return [] if request is None else self._handle(request)
@@ -242,3 +246,7 @@ class _Watches:
             return Outcome([], "no response", is_ok=True)
         response = WatchResponse(INVALID_WATCH_ID, revision=self._service.revision())
         return Outcome([response], f"revision {response.revision}", is_ok=True)
+
+
+def _describe_events(events: tuple[WatchedEvent, ...]) -> str:
+    return printable(describe_response(WatchResponse(INVALID_WATCH_ID, events))) if events else ""

@@ -106,7 +106,9 @@ class ServedWatch:
         peer = self._calls.peer
         peer.send(encode_stream_head(keeps=True))
         while self._await_news():
-            delivery = self._calls.deliver("api.watch_events", target, self._take).response
+            delivery = self._calls.deliver(
+                "api.watch_events", target, self._take, self._describe_pending
+            ).response
             if delivery is None:
                 peer.reset()
                 break
@@ -127,6 +129,11 @@ class ServedWatch:
 
     def _has_events(self) -> bool:
         return has_pending_watch_events(self._backend.plane, self._stream.watch)
+
+    def _describe_pending(self) -> str:
+        cache = self._backend.plane.cache_for(CLIENTS_PROCESS)
+        pending = () if cache is None else next_events(self._watch, cache)[1]
+        return describe_events(pending) if pending else ""
 
     def _await_news(self) -> bool:
         """Wait for something to deliver. Return False if the client closes the connection."""

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from math import inf
+from typing import NamedTuple
 
 from wavetank.core.secrets.secret_texts import hide_in_message
-from wavetank.core.traces.places import format_seconds
+from wavetank.core.traces.places import Interruption, format_seconds
 from wavetank.stateful.calls.call_records import NOT_RETURNED, CallRecord, Remark, Topic
 from wavetank.stateful.calls.rule_log import RuleLog
 from wavetank.stateful.user_code.call_sites import STATE_READ, is_wait, method_of
@@ -23,7 +25,17 @@ def explain_by_remarks(log: RuleLog, remarks: Sequence[Remark]) -> list[str]:
     """Return a line for each lease, pod or timeout without which the run might have passed."""
     latest = {(e.topic, e.client, e.subject): e for e in remarks if _may_decide(e, log)}
     in_order = sorted(latest.values(), key=lambda each: each.second)
-    return [_describe(each, log) for each in in_order[-MAX_REMARKS:]]
+    decided = _first_decisive_second(log, in_order)
+    relevant = [e for e in in_order if e.topic is not Topic.LEASE or e.second <= decided]
+    return [_describe(each, log) for each in relevant[-MAX_REMARKS:]]
+
+
+def _first_decisive_second(log: RuleLog, remarks: Sequence[Remark]) -> float:
+    """Return when keys or a write were lost. A later expiry that deletes nothing is no cause."""
+    seconds = [each.second for each in remarks if each.topic is Topic.LEASE_WITH_KEYS]
+    if (overlap := _last_overlap(log)) is not None:
+        seconds.append(overlap.write.second)
+    return min(seconds, default=inf)
 
 
 def _may_decide(remark: Remark, log: RuleLog) -> bool:
@@ -53,7 +65,9 @@ def _describe(remark: Remark, log: RuleLog) -> str:
     if remark.topic in (Topic.TIMEOUT, Topic.WATCH_TIMEOUT):
         return f"{moment}, {remark.caller} {remark} (its own timeout, on {remark.line})"
     if remark.topic in (Topic.LEASE, Topic.LEASE_WITH_KEYS):
-        return f"{moment}, {remark}; {_describe_renewal(remark, log)}"
+        return f"{moment}, {remark}; {_describe_renewal(remark, log)}{_describe_block(remark, log)}"
+    if remark.topic is Topic.LEASE_OBJECT:
+        return f"{moment}, {remark}{_describe_block(remark, log)}"
     return f"{moment}, {remark}"
 
 
@@ -68,17 +82,71 @@ def _describe_renewal(expiry: Remark, log: RuleLog) -> str:
     return f"it was last renewed at {format_seconds(renewals[-1].second)} s"
 
 
+def _describe_block(expiry: Remark, log: RuleLog) -> str:
+    """Name a sleep during which the lease has expired, and no task of its holder's loop ran."""
+    earlier = log.records[: expiry.position]
+    holder = next((each for each in reversed(earlier) if _holds(each, expiry)), None)
+    if holder is None:
+        return ""
+    for call in earlier:
+        is_blocking = call.blocked_seconds and call.second + call.blocked_seconds >= expiry.second
+        is_killed = any(each.event is Interruption.KILL for each in call.injected)
+        if is_blocking and not is_killed and _have_same_thread(call, holder):
+            return f"; {call.request} on {call.line} blocks the event loop of {call.caller}"
+    return ""
+
+
+def _have_same_thread(sleep: CallRecord, request: CallRecord) -> bool:
+    """Of the procedure's own calls, only a library's request has the name of a function."""
+    if sleep.client or sleep.is_background or request.is_background:
+        return sleep.caller == request.caller
+    return not request.client
+
+
+def _holds(call: CallRecord, expiry: Remark) -> bool:
+    """Return whether a call has obtained or renewed the lease."""
+    if call.error or call.is_interruption:
+        return False
+    if expiry.topic is Topic.LEASE_OBJECT:
+        resource, _, name = call.target.partition(" ")[0].partition("/")
+        return _verb(call) in _WRITES and resource == "leases" and f"/{name} " in expiry.subject
+    is_grant = _verb(call) == "lease_grant" and call.result.startswith(f"lease {expiry.subject},")
+    return is_grant or (_verb(call) == "lease_keep_alive" and _has_renewed(call, expiry))
+
+
 def _has_renewed(call: CallRecord, expiry: Remark) -> bool:
     is_late = call.answered is not None and call.answered[1] >= expiry.second
     has_succeeded = not (call.error or is_late or call.result == NOT_RETURNED)
     return has_succeeded and expiry.subject in (call.contents, *map(str, call.values))
 
 
+def explain_missed_events(log: RuleLog) -> list[str]:
+    """Name the events that each broken or silent watch was about to deliver."""
+    calls = (each for each in log.records if each.missed)
+    return [hide_and_shorten(f"the watch on {e.line} does not deliver {e.missed}") for e in calls]
+
+
+class _Overlap(NamedTuple):
+    """The ``rival`` has written between another caller's ``read`` and its ``write``."""
+
+    read: CallRecord
+    rival: CallRecord
+    write: CallRecord
+
+
 def explain_overlap(log: RuleLog) -> list[str]:
     """Describe the last write that has succeeded although another came after the read before it."""
+    if (overlap := _last_overlap(log)) is None:
+        return []
+    read, rival, write = overlap
+    between = f"between {read.method_and_line()} and {write.method_and_line()}"
+    return [f"{rival.caller} writes {write.target} while {write.caller} is {between}"]
+
+
+def _last_overlap(log: RuleLog) -> _Overlap | None:
     reads: dict[tuple[str, str], CallRecord] = {}
     rivals: dict[tuple[str, str], CallRecord] = {}
-    lines = []
+    last = None
     for call in filter(is_request, log.records):
         key = call.caller, call.target
         if _verb(call) in _READS and call.target:
@@ -87,12 +155,9 @@ def explain_overlap(log: RuleLog) -> list[str]:
         elif _verb(call) in _WRITES and not call.error:
             read = reads.pop(key, None)
             if read is not None and (rival := rivals.pop(key, None)) is not None:
-                lines.append(
-                    f"{rival.caller} writes {call.target} while {call.caller} is between "
-                    f"{read.method_and_line()} and {call.method_and_line()}"
-                )
+                last = _Overlap(read, rival, call)
             rivals.update((each, call) for each in reads if each[1] == call.target)
-    return lines[-1:]
+    return last
 
 
 def describe_last_request(log: RuleLog) -> list[str]:

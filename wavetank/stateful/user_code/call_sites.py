@@ -13,6 +13,7 @@ from typing import NamedTuple
 from wavetank.core.secrets.secret_texts import hide_in_message
 from wavetank.core.traces.places import RESTART_CALL, STATUS_EVENTS, Injection, Interruption, When
 from wavetank.invariants.plurals import format_count
+from wavetank.model.cluster.pod_kills import RejectPod
 
 _STANDARD_LIBRARY = str(Path(os.__file__).parent) + os.sep
 _WAVETANK = str(Path(__file__).parents[2]) + os.sep
@@ -124,6 +125,8 @@ def describe_injection(
         where = f"when {line} calls {call}"
     elif injection.event is Interruption.DELAYS:
         where = f"from {call} on {line} onwards"
+    elif place.when is When.BEFORE and isinstance(injection.event, RejectPod):
+        where = f"once {line} calls {call}"
     elif place.when is When.BEFORE:
         where = f"before {line} calls {call}"
     elif place.when is When.AFTER and is_wait(place.call):
