@@ -14,7 +14,7 @@ from tests.stateful.libraries.machines import Etcd, Kube
 from wavetank.core.runs import fair_schedule
 from wavetank.http_api import handler, wire
 from wavetank.model.apiserver import verbs
-from wavetank.stateful.calls.concurrency import scheduler
+from wavetank.stateful.calls.concurrency import watchdog
 
 pytestmark = pytest.mark.slow
 
@@ -181,7 +181,7 @@ def test_the_server_lists_again_only_after_a_write(monkeypatch):
 
 
 def test_the_requests_of_a_procedure_without_clients_read_no_variables(monkeypatch):
-    read = counted(monkeypatch, scheduler, "counters_in")
+    read = counted(monkeypatch, watchdog, "counters_in")
 
     def go(self):
         for _ in range(3):
