@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from attrs import evolve
 
+from wavetank.core.runs.run import initial_state
 from wavetank.core.traces.trace import Trace, with_section
 from wavetank.core.variants.restrictions import cluster_config
 from wavetank.invariants.deadlines.repairs import control_plane_of
@@ -37,7 +38,7 @@ def _causes_in(failure: MachineFailure) -> list[NamedCause]:
         return []
     if failure.options and generates_clusters(definitions_of(failure.machine), failure.options):
         return []
-    start = control_plane_of(run.model.start(run.config))
+    start = control_plane_of(initial_state(run.model, run.config))
     history = RunHistory(start, control_plane_of(run.state), cluster.objects, run)
     causes = [
         each
