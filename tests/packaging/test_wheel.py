@@ -155,6 +155,7 @@ def test_plugin_imports_nothing_heavy_in_an_unrelated_run(site: Path, project: P
         *("plugin.real_clusters", "plugin.safe_reports", "plugin.settings", "plugin.summary"),
         *("plugin.collected", "plugin.fixture_values", "plugin.private_api", "plugin.tank_fixture"),
         *("plugin.item_kinds", "plugin.searched_tests"),
+        *("plugin.run_output", "plugin.safe_comparisons", "core.output.run_listener"),
         *("plugin.trace_files", "plugin.trace_origins"),
         *("report", "report.patch_file", "search", "search.hunts", "version"),
     )
