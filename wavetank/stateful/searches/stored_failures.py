@@ -101,4 +101,4 @@ def _shows_secret(case: Any) -> bool:
     """
     texts = [each for _, each in walk_values(case) if isinstance(each, str)]
     choices = [each.encode("latin-1", "ignore").decode(errors="ignore") for each in texts]
-    return any(map(may_have_value, {*texts, *choices}))
+    return any(map(may_have_value, {json.dumps(case), *texts, *choices}))
