@@ -109,10 +109,17 @@ def rerun_script(
         reset_hypothesis_targets()
 
 
-def repeat_script(factory: Callable[[], ModelMachine[Any]], script: MachineScript) -> None:
+def repeat_script(
+    factory: Callable[[], ModelMachine[Any]],
+    script: MachineScript,
+    session: SharedSteps | None = None,
+) -> None:
     """Run a script on a new instance only so that its calls are compared with earlier ones."""
     with suppress(InvalidScript, OutsideSlice, UnsatisfiedAssumption):
-        run_script_on_new_machine(new_machine_from(factory, script), script)
+        instance = new_machine_from(factory, script)
+        if session is not None and instance._wavetank.run.model is session.checker.model:
+            session.attach(instance)
+        run_script_on_new_machine(instance, script)
     reset_hypothesis_targets()
 
 

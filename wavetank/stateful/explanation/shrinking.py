@@ -7,6 +7,7 @@ the ways in which it is simplified. This takes the place of Hypothesis's own shr
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from wavetank.core.errors import InternalError
@@ -74,10 +75,12 @@ class _Shrinker:
         violated = [each.invariant for each in findings]
         self._session = SharedSteps(Checker.of(found.run.model, violated))
         self._has_met_internal_error = False
+        self._tried_injections: set[tuple[tuple[Injection, ...], ...]] = set()
 
     def shrink(self) -> MachineFailure:
         """Simplify the durations, then the entries and their contents, and last the cluster."""
-        self._machine._wavetank_test.cluster.determinism.repeat_first_run(repeat_script)
+        determinism = self._machine._wavetank_test.cluster.determinism
+        determinism.repeat_first_run(partial(repeat_script, session=self._session))
         self._found = self._with_plainest_draws()
         entries = self._first_attempt()
         is_unrepeated = entries is None and not self._has_met_internal_error
@@ -167,6 +170,11 @@ class _Shrinker:
             if isinstance(call, RuleInvocation):
                 for inside in _simpler_injections(call.inside):
                     simpler = MachineScript(entries).with_injections(index, inside)
+                    calls = (e for e in simpler.entries if isinstance(e, RuleInvocation))
+                    injections = tuple(each.inside for each in calls)
+                    if injections in self._tried_injections:
+                        continue
+                    self._tried_injections.add(injections)
                     if (failing := self._attempt(simpler.entries)) is not None:
                         return self._with_simplest_injections(failing)
         return entries
