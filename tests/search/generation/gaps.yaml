@@ -36,7 +36,8 @@ constant:
     [ObjectMeta.creationTimestamp, ObjectMeta.deletionGracePeriodSeconds, ObjectMeta.deletionTimestamp,
      ObjectMeta.generation, ObjectMeta.resourceVersion, ObjectMeta.selfLink, ObjectMeta.uid]
   Components write it during a run:
-    [Lease.spec, NodeCondition.lastTransitionTime, NodeStatus.volumesAttached, NodeStatus.volumesInUse]
+    [Lease.spec, NodeCondition.lastHeartbeatTime, NodeCondition.lastTransitionTime,
+     NodeStatus.volumesAttached, NodeStatus.volumesInUse]
   The source names it only to give it a default:
     [ConfigMapVolumeSource.defaultMode, ProjectedVolumeSource.defaultMode, SecretVolumeSource.defaultMode,
      Container.terminationMessagePath, Container.terminationMessagePolicy, PodSpec.dnsPolicy,
