@@ -101,8 +101,12 @@ def test_each_shard_has_a_target():
 def test_the_whole_run_has_each_folder_that_its_remaining_part_ignores(tier):
     command = ["make", "--dry-run", f"test-{tier}"]
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True)
-    rest, *folders = sorted(re.findall(rf"--tier={tier} (.*)", done.stdout))
-    assert sorted(rest.split()) == [f"--ignore={folder}" for folder in folders]
+    rest, *parts = sorted(each.split() for each in re.findall(rf"--tier={tier} (.*)", done.stdout))
+    folders = [each[0] for each in parts]
+    for parent, *ignored in (["tests", *rest], *parts):
+        inner = [each for each in folders if each.rpartition("/")[0] == parent]
+        assert sorted(ignored) == [f"--ignore={each}" for each in inner]
+    assert all(each.rpartition("/")[0] in ("tests", *folders) for each in folders)
     assert all((ROOT / folder).is_dir() for folder in folders)
 
 
