@@ -1,7 +1,7 @@
 """The UUIDs and name suffixes of a realistic cluster (``KubeConfig.realistic``).
 
-Any other cluster has short UIDs. Components know no configuration. They tell a realistic cluster
-by its objects' UIDs, and only there do they write the fields that nothing but a client reads.
+Any other cluster has short UIDs. Components know no configuration. They recognize a realistic
+cluster by its UIDs, and only there do they write the fields that nothing but a client reads.
 """
 
 from __future__ import annotations

@@ -56,7 +56,7 @@ class KillPod(OfPod):
 
 @frozen
 class RejectPod(Action):
-    """The next pod that comes to a kubelet is rejected at admission, and fails without a start."""
+    """The next pod that reaches a kubelet is rejected at admission, and fails without a start."""
 
     affects = Impact("admission", counts_as="unwell pod", is_opt_in=True)
 

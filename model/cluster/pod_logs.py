@@ -254,7 +254,7 @@ def read_log(plane: ControlPlane, stream: LogStream) -> tuple[list[bytes], LogSt
 
 
 def _encoded_line(at: int, index: int, text: str, options: LogOptions) -> bytes:
-    """Lines of one second differ in their microseconds, so that a client can tell them apart."""
+    """Lines of one second differ in their microseconds, so a client can distinguish them."""
     stamp = f"{format_time(at).removesuffix('Z')}.{index:06}000Z " if options.timestamps else ""
     return f"{stamp}{text}\n".encode(errors="replace")
 

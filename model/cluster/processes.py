@@ -198,7 +198,7 @@ def with_sandbox(plane: ControlPlane, node: NodeName, sandbox: Sandbox) -> Contr
 
 
 def with_pending_rejection(plane: ControlPlane, *, is_pending: bool) -> ControlPlane:
-    """Tell every kubelet whether to reject its next pod. The first that does so ends that."""
+    """Set whether every kubelet rejects its next pod. The first rejection clears that."""
     for machine in plane.machines.values():
         plane = with_machine(plane, evolve(machine, rejects_next_pod=is_pending))
     return plane

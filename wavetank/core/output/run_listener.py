@@ -1,4 +1,4 @@
-"""Tells the test runner where each run of a test begins, and which runs have failed.
+"""Reports to the test runner where each run of a test begins, and which runs have failed.
 
 The pytest plugin imports this in every run, so it must not import the simulator.
 """

@@ -40,7 +40,7 @@ class CallRecord:
     - ``values``: all its strings and numbers. They may be credentials, so no report shows them.
     - ``stack``: its site, with the lines of all helpers in between.
     - ``client``, ``function``: the number of the client that made it or 0, and its function.
-    - ``routine``: tells that function's tasks of asyncio apart.
+    - ``routine``: distinguishes that function's tasks of asyncio.
     - ``is_background``: that is a background function.
     - ``is_of_fixture``: a fixture made it, or a fixture's thread.
     - ``contents``: a client's transaction or patch, which takes the place of the arguments.
@@ -266,7 +266,7 @@ class Topic(Enum):
 class Remark(CallRecord):
     """A row among the calls that is no call. ``contents`` is its text.
 
-    - ``subject``: tells it from other remarks on its ``topic``, as the name of a pod does.
+    - ``subject``: distinguishes it from other remarks on its ``topic``, as a pod's name does.
     - ``position``: the number of records before it.
     """
 
