@@ -374,6 +374,7 @@ from .core.traces.trace_file import save_trace as save_trace
 from .core.traces.replay import replay as replay
 from .core.traces.replay import ReplayResult as ReplayResult
 from .programs.serve.cluster import serving as serving
+from .stateful.guard.permission import allow_real_cluster as allow_real_cluster
 from .programs.operators.mocks import mock_http as mock_http
 from .programs.operators.mocks import mock_exec as mock_exec
 from .programs.operators.mocks import MockRequest as MockRequest

@@ -29,6 +29,7 @@ from wavetank.selftest.conformance.kubernetes.record.real_server import (
 )
 from wavetank.selftest.conformance.kubernetes.record.webhook_server import serve_webhooks
 from wavetank.selftest.conformance.recorder import control_plane_process
+from wavetank.stateful.guard.opened_kubeconfigs import note_mock
 
 START_SECONDS = 300
 """It only turns a hang into a failure. A start takes seconds unless the computer is busy."""
@@ -85,9 +86,16 @@ class RealCluster:
         self.api_server = Process("kube-apiserver", command, self.folder / "kube-apiserver.log")
         stack.callback(self.api_server.kill)
         self.start_api_server()
-        self.kubeconfig = self._server.kubeconfig().rename(self.folder / "admin.kubeconfig")
+        self.kubeconfig = self._write_kubeconfig("admin", port)
         handler = partial(WebhookHandler, self.api)
         self.webhook_server = stack.enter_context(serve_webhooks(self._server, handler))
+
+    def _write_kubeconfig(self, name: str, port: int) -> Path:
+        """Write a kubeconfig, whose server the guard must not take for one of the user's."""
+        address = f"127.0.0.1:{port}"
+        note_mock(address)
+        written = self._server.kubeconfig(f"https://{address}")
+        return written.rename(self.folder / f"{name}.kubeconfig")
 
     @property
     def is_api_up(self) -> bool:
@@ -121,8 +129,7 @@ class RealCluster:
         link = Link(self._server.port)
         self.stack.enter_context(serve_in_thread(link))
         self.stack.callback(link.is_open.set)
-        kubeconfig = self._server.kubeconfig(f"https://127.0.0.1:{link.server_address[1]}")
-        kubeconfig = kubeconfig.rename(self.folder / f"kubelet-{name}.kubeconfig")
+        kubeconfig = self._write_kubeconfig(f"kubelet-{name}", link.server_address[1])
         kubelet = self.programs / "kubelet"
         address = str(_ADVERTISED_ADDRESS + len(self.nodes) + 1)
         node = SizedNode(manifest, address, [str(kubelet), f"--kubeconfig={kubeconfig}"])

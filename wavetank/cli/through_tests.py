@@ -68,6 +68,8 @@ def _test_files(files: Sequence[Path], tests: Sequence[SavedTest]) -> tuple[Path
 def _run_pytest(job: ReplayJob) -> None:
     import pytest  # slow to import, and other traces do not need it
 
+    from wavetank.stateful.guard.process_guard import installed_process_guard
+
     sys.stdout.flush()
     with TemporaryDirectory() as cache, redirect_stdout(StringIO()) as output:
         arguments = [
@@ -84,3 +86,5 @@ def _run_pytest(job: ReplayJob) -> None:
         raise BadInput("pytest has ended with an internal error, which is printed above")
     if code == pytest.ExitCode.USAGE_ERROR:  # it has printed the reason
         raise BadInput(f"pytest cannot load {', '.join(each.name for each in job.test_files)}")
+    if (guard := installed_process_guard()) and guard.has_refused:
+        raise BadInput("the guard has refused a request around a test, as is printed above")

@@ -6,11 +6,15 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import AbstractContextManager, contextmanager, suppress
 from copy import copy
+from functools import partial
 from typing import Any
 
 import pytest
+
+CALLS_USERS_FUNCTIONS = True
+"""A finalizer may be a library's function, such as ``subprocess.run``."""
 
 
 def skip_assertion_rewriting(config: pytest.Config, package: str) -> None:
@@ -67,6 +71,17 @@ def fixture_definitions(item: pytest.Item) -> dict[str, Sequence[pytest.FixtureD
     return {} if info is None else dict(info.name2fixturedefs)
 
 
+def used_fixtures(item: pytest.Item) -> set[object]:
+    """Return the fixtures that a test needs, and those that it has requested by name so far."""
+    used: set[object] = {*getattr(getattr(item, "_request", None), "_fixture_defs", {}).values()}
+    for name, overrides in fixture_definitions(item).items():
+        for each in reversed(overrides):
+            used.add(each)
+            if name not in each.argnames:
+                break
+    return used
+
+
 def fixture_arguments(item: pytest.Function) -> dict[str, object]:
     """Return the values of the fixtures and parameters that a test's function takes."""
     return {name: item.funcargs[name] for name in item._fixtureinfo.argnames}
@@ -118,6 +133,29 @@ def note_aborted_set_up(
 def finish_fixture(fixture: pytest.FixtureDef[Any], request: Any) -> None:
     """Make pytest forget the result of a fixture."""
     fixture.finish(request)
+
+
+def wrap_finalizers(
+    fixture: pytest.FixtureDef[Any], around: Callable[[], AbstractContextManager[None]]
+) -> None:
+    """Run each finalizer that a fixture gets before its teardown in a block of ``around``."""
+    add = fixture.addfinalizer
+    add(partial(vars(fixture).pop, "addfinalizer", None))
+    vars(fixture)["addfinalizer"] = lambda finalizer: add(partial(_finalize, around, finalizer))
+
+
+def _finalize(
+    around: Callable[[], AbstractContextManager[None]], finalizer: Callable[[], object]
+) -> None:
+    __tracebackhide__ = True
+    with around():
+        finalizer()
+
+
+def ending_nodes(item: pytest.Item, next_item: pytest.Item | None) -> list[Any]:
+    """Return the classes, modules, packages and the session that the teardown of a test ends."""
+    kept = [item, *(next_item.listchain() if next_item else ())]
+    return [each for each in item.session._setupstate.stack if each not in kept]
 
 
 @contextmanager

@@ -1,7 +1,7 @@
 """Puts wavetank's tests and their function-scoped fixtures under the guard against real clusters.
 
 The guard begins before the first such fixture, and ends after the last. pytest sets wider fixtures
-up before that, and tears them down afterwards.
+up before that, and tears them down afterwards, under the guard of ``around_tests.py``.
 """
 
 from __future__ import annotations
@@ -9,24 +9,22 @@ from __future__ import annotations
 import ast
 import os
 import re
-import sys
 from collections.abc import Generator, Iterator
-from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext
-from inspect import isfunction, unwrap
+from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext, suppress
 from pathlib import Path
-from types import ModuleType
 from typing import TYPE_CHECKING, Any
 
 import pytest
 
 from wavetank.plugin import private_api
-from wavetank.plugin.item_kinds import is_simulation_test
+from wavetank.plugin.around_tests import GuardAroundTests
+from wavetank.plugin.item_kinds import CLUSTER_FIXTURES, uses_wavetank
 from wavetank.plugin.tank_fixture import TANK
 
 if TYPE_CHECKING:
     from wavetank.stateful.guard.guard import Guard
 
-_FIXTURES = ("tank_simulation", "tank_cluster")
+_MENTION = re.compile("|".join(("wavetank", *CLUSTER_FIXTURES)).encode())
 
 
 class RealClusterGuard:
@@ -39,6 +37,7 @@ class RealClusterGuard:
         self._guard: Guard | None = None
         self._ends_with: pytest.Item | None = None
         self._is_installed = False
+        config.pluginmanager.register(GuardAroundTests(config, self._first_environment))
         config.add_cleanup(self._default.close)
         config.add_cleanup(self._end)
         if is_simulation_default:
@@ -62,14 +61,11 @@ class RealClusterGuard:
     def pytest_fixture_setup(
         self, fixturedef: Any, request: pytest.FixtureRequest
     ) -> Generator[None, object, object]:
-        """Begin at a test's first own fixture. Pause for a wider one that it requests later."""
+        """Begin at a test's first own fixture."""
         if request.scope == "function":
             self._end_after_fixtures(request.node)
-            if fixturedef.argname in _FIXTURES or _uses_wavetank(request.node):
+            if fixturedef.argname in CLUSTER_FIXTURES or uses_wavetank(request.node):
                 self._begin()
-        elif self._guard is not None and self._is_installed:
-            with self._guard.pausing():
-                return (yield)
         return (yield)
 
     @pytest.hookimpl(wrapper=True)
@@ -83,7 +79,7 @@ class RealClusterGuard:
     @pytest.hookimpl(wrapper=True, tryfirst=True)
     def pytest_runtest_call(self, item: pytest.Item) -> Generator[None]:
         """Report the test's refused request. The guard begins here if the test has no fixture."""
-        if _uses_wavetank(item):
+        if uses_wavetank(item):
             self._end_after_fixtures(item)
             self._begin()
         with self._reporting():
@@ -138,49 +134,31 @@ class RealClusterGuard:
 
 
 def default_cluster_for_import(collector: pytest.Collector) -> AbstractContextManager[None]:
-    """Make the simulation the default cluster, for a module whose functions take ``tank``."""
-    if not isinstance(collector, pytest.Module) or not _has_tank_argument(collector.path):
-        return nullcontext()
-    from wavetank.stateful.guard.scope import simulated_default
+    """Make the simulation the default cluster, for a module whose functions take ``tank``.
 
-    return simulated_default()
+    For a module that may have other wavetank tests, only note the kubeconfigs that it opens.
+    """
+    source = b""
+    if isinstance(collector, pytest.Module):
+        with suppress(OSError):  # pytest reports that
+            source = collector.path.read_bytes()
+    if _has_tank_argument(source):
+        from wavetank.stateful.guard.scope import simulated_default
+
+        return simulated_default()
+    if _MENTION.search(source):
+        from wavetank.stateful.guard.opened_kubeconfigs import watching_kubeconfigs
+
+        return watching_kubeconfigs()
+    return nullcontext()
 
 
-def _has_tank_argument(file: Path) -> bool:
+def _has_tank_argument(source: bytes) -> bool:
     try:
-        source = file.read_bytes()
         nodes = ast.walk(ast.parse(source)) if re.search(rb"\btank\b", source) else ()
-    except OSError, SyntaxError, ValueError:  # pytest reports that
+    except SyntaxError, ValueError:  # pytest reports that
         return False
     return any(isinstance(each, ast.arg) and each.arg == TANK for each in nodes)
-
-
-def _uses_wavetank(item: Any) -> bool:
-    if is_simulation_test(item) or "tank_cluster" in getattr(item, "fixturenames", ()):
-        return True
-    return type(item).__module__.startswith("wavetank.") or _names_machine(item)
-
-
-def _names_machine(item: Any) -> bool:
-    """Return whether a test function runs a machine itself, as with Hypothesis's runner."""
-    base = getattr(sys.modules.get("wavetank.stateful.base"), "ModelMachine", None)
-    function = unwrap(getattr(item, "function", None) or len)
-    if base is None or not isfunction(function):
-        return False
-    from wavetank.core.modules.lazy_imports import imported_value
-    from wavetank.invariants.visibility import with_nested_code
-
-    names = {name for code in with_nested_code(function.__code__) for name in code.co_names}
-    named = [function.__globals__.get(each, sys.modules.get(each)) for each in names]
-    named = list(map(imported_value, named))
-    modules = [vars(each) for each in named if type(each) is ModuleType]
-    parameters = item.callspec.params.values() if hasattr(item, "callspec") else ()
-    values: list[Any] = [
-        *named,
-        *(each.get(name) for each in modules for name in names),
-        *parameters,
-    ]
-    return any(issubclass(type(each), type) and base in each.__mro__ for each in values)
 
 
 def _serve_first(item: Any) -> None:

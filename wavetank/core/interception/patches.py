@@ -123,6 +123,18 @@ class Patches(ExitStack):
         function.redirect(replacement)
         self.callback(function.withdraw, replacement)
 
+    def call_before_built_in(
+        self, function: BuiltInFunction, notice: Callable[..., object]
+    ) -> None:
+        """Like :meth:`call_before`, for a built-in function under all its names."""
+
+        def call(*arguments: Any, **options: Any) -> Any:
+            __tracebackhide__ = True
+            notice(calling_frame(), *arguments, **options)
+            return function.real(*arguments, **options)
+
+        self.redirect(function, call)
+
     def once_imported(self, package: str, patch: Callable[[ModuleType], None]) -> None:
         """Call ``patch`` with a top-level package now, or at the end of its import."""
         if package in sys.modules:

@@ -29,6 +29,15 @@ class Command:
         """Return the paths after ``--kubeconfig`` and ``KUBECONFIG=``."""
         return list(map(os.path.expandvars, self._values_of(_KUBECONFIG_OPTION)))
 
+    def possible_files(self) -> list[str]:
+        """Return the words that may be the path of a kubeconfig, as a script's argument may be.
+
+        kubectl and Helm use no other kubeconfig than that of their option.
+        """
+        if any(each.rpartition("/")[2] in ("kubectl", "helm") for each in self._words):
+            return []
+        return self._words
+
     def contexts(self) -> list[str]:
         """Return the contexts that it gives kubectl or Helm."""
         is_kubectl = any(each.rpartition("/")[2] == "kubectl" for each in self._words)

@@ -6,7 +6,6 @@ import _socket
 import re
 import socket
 import ssl
-import threading
 from contextlib import suppress
 from types import FrameType
 from typing import Any
@@ -37,7 +36,6 @@ class Connections:
             patches.call_before(ssl.SSLSocket, name, self._before_send)
         patches.call_before(socket.socket, "sendmsg", self._before_sendmsg)
         patches.call_before(socket.socket, "sendto", self._before_sendto)
-        patches.call_before(threading.Thread, "start", self._guard.note_thread)
 
     def _before_lookup(
         self, caller: FrameType, host: Any = None, port: Any = None, *_: Any, **__: Any
@@ -76,6 +74,8 @@ class Connections:
         """Check data on a connection, which a pool may have opened before the test."""
         __tracebackhide__ = True
         guard = self._guard
+        if guard.is_paused:
+            return
         target = _target_of(data)
         if target is not None:
             guard.check_cluster(target, "asks a proxy for")
@@ -100,7 +100,7 @@ class Connections:
         name = getattr(sock, "server_hostname", None)
         if name:
             guard.check_cluster((name, peer[1]))
-        if has_target or guard.is_paused or not find_address(peer, guard.clusters.proxies):
+        if has_target or not find_address(peer, guard.clusters.proxies):
             return
         if not name or guard.clusters.has_host(name):
             guard.refuse_cluster(

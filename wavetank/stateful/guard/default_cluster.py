@@ -12,14 +12,17 @@ from contextlib import AbstractContextManager, ExitStack, contextmanager, nullco
 from functools import lru_cache
 from pathlib import Path
 from types import FrameType, ModuleType
-from typing import Any
+from typing import Any, NamedTuple
 
 from wavetank.core.interception.host_names import LOOPBACK
 from wavetank.core.interception.patches import Patches
-from wavetank.stateful.guard.user_clusters import PROXY_VARIABLES, URL_VARIABLES
+from wavetank.stateful.guard.simulated_address import kubeconfig_file
+from wavetank.stateful.guard.user_clusters import PROXY_VARIABLES, URL_VARIABLES, is_served
 from wavetank.stateful.runtime.kubeconfig_errors import HOME_KUBECONFIG
 
-SERVER_VARIABLES = ("KUBERNETES_SERVICE_HOST", "KUBERNETES_SERVICE_PORT", *URL_VARIABLES)
+POD_VARIABLES = ("KUBERNETES_SERVICE_HOST", "KUBERNETES_SERVICE_PORT")
+
+SERVER_VARIABLES = (*POD_VARIABLES, *URL_VARIABLES)
 """These lead to a cluster without a kubeconfig."""
 
 SERVICE_ACCOUNT_FOLDER = "/var/run/secrets/kubernetes.io/serviceaccount"
@@ -28,26 +31,48 @@ _DEFAULT_LOCATION = "KUBE_CONFIG_DEFAULT_LOCATION"
 """The official clients and Patroni copy ``KUBECONFIG`` into this variable at their import."""
 
 
-_defaults: list[str] = []
-"""The kubeconfigs of the open blocks of :func:`as_default_cluster`."""
+class _Default(NamedTuple):
+    """The ``kubeconfig`` of a block, and the variables that it has ``replaced``."""
+
+    kubeconfig: str
+    replaced: Mapping[str, str | None]
+
+
+_defaults: list[_Default] = []
+"""The open blocks of :func:`as_default_cluster`."""
 
 
 @contextmanager
 def as_default_cluster(kubeconfig: str) -> Iterator[None]:
     """During the block, this is the default kubeconfig, and the process is in no pod."""
     variables = {"KUBECONFIG": kubeconfig, **dict.fromkeys(SERVER_VARIABLES), **_proxy_exceptions()}
+    default = _Default(
+        kubeconfig, {e: os.environ.get(e) for e in ("KUBECONFIG", *SERVER_VARIABLES)}
+    )
     with ExitStack() as stack:
-        _defaults.append(kubeconfig)
-        stack.callback(_defaults.remove, kubeconfig)
+        _defaults.append(default)
+        stack.callback(_defaults.remove, default)
         stack.enter_context(_configured_by(variables))
         if Path(SERVICE_ACCOUNT_FOLDER).exists():
             _hide_service_account(stack.enter_context(Patches()))
         yield
 
 
-def as_users_default(environment: Mapping[str, str]) -> AbstractContextManager[None]:
-    """During the block, the default cluster is that of an earlier environment."""
-    return _configured_by({e: environment.get(e) for e in ("KUBECONFIG", *SERVER_VARIABLES)})
+def as_users_default() -> AbstractContextManager[None]:
+    """During the block, the default cluster is the last one that wavetank has not set."""
+    variables: Mapping[str, str | None] = os.environ
+    for each in reversed(_defaults):
+        if variables.get("KUBECONFIG") == each.kubeconfig:
+            variables = each.replaced
+    return nullcontext() if variables is os.environ else _configured_by(variables)
+
+
+def wavetanks_kubeconfig() -> str:
+    """Return that of the test's default cluster, even if the test has changed ``KUBECONFIG``."""
+    present = os.environ.get("KUBECONFIG", "")
+    if is_served(present):
+        return present
+    return _defaults[-1].kubeconfig if _defaults else kubeconfig_file()
 
 
 @contextmanager
@@ -58,18 +83,11 @@ def _configured_by(variables: Mapping[str, str | None]) -> Iterator[None]:
     try:
         for module in modules:
             setattr(module, _DEFAULT_LOCATION, variables["KUBECONFIG"] or HOME_KUBECONFIG)
-        with _variables(**variables):
+        with changed_variables(**variables):
             yield
     finally:
         for module in configuration_modules():  # also the new ones
             setattr(module, _DEFAULT_LOCATION, earlier.get(module, usual))
-
-
-def inheriting_default() -> AbstractContextManager[None]:
-    """During the block, ``KUBECONFIG`` is set, even if the test has removed it."""
-    if os.environ.get("KUBECONFIG") or not _defaults:
-        return nullcontext()
-    return _variables(KUBECONFIG=_defaults[-1])
 
 
 def configuration_modules() -> list[ModuleType]:
@@ -108,7 +126,7 @@ def _proxy_exceptions() -> dict[str, str]:
 
 def without_proxies() -> AbstractContextManager[None]:
     """During the block, keep a proxy of the environment from taking any request."""
-    return _variables(**dict.fromkeys(_proxy_variables()))
+    return changed_variables(**dict.fromkeys(_proxy_variables()))
 
 
 def _proxy_variables() -> list[str]:
@@ -117,7 +135,7 @@ def _proxy_variables() -> list[str]:
 
 
 @contextmanager
-def _variables(**values: str | None) -> Iterator[None]:
+def changed_variables(**values: str | None) -> Iterator[None]:
     """Set environment variables during the block. None removes one."""
     with ExitStack() as stack:
         for name, value in values.items():

@@ -4,8 +4,7 @@ from __future__ import annotations
 
 import os
 import threading
-from collections.abc import Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from collections.abc import Mapping, Sequence
 from errno import ECONNREFUSED
 from types import FrameType
 from typing import TYPE_CHECKING, Any, NoReturn
@@ -19,7 +18,8 @@ from wavetank.stateful.calls.concurrency.finalizers import is_finalizing
 from wavetank.stateful.calls.concurrency.runtime import STRAY_REQUEST
 from wavetank.stateful.calls.user_clock import present_execution
 from wavetank.stateful.guard.addresses import find_address
-from wavetank.stateful.guard.default_cluster import as_users_default
+from wavetank.stateful.guard.opened_kubeconfigs import opened_servers
+from wavetank.stateful.guard.origins import is_allowed
 from wavetank.stateful.guard.refusal_text import at_present_line
 from wavetank.stateful.guard.simulated_address import (
     OUTSIDE_PROCEDURE,
@@ -39,6 +39,11 @@ _BEFORE_SERVED_CLUSTER = (
     "create it in the test, or in a fixture that takes tank_cluster"
 )
 
+ON_PURPOSE = (
+    "to use a real cluster on purpose, do so inside `with wavetank.allow_real_cluster():`, "
+    'as in a fixture with scope="module"'
+)
+
 
 class _RepeatedRefusal(BaseException):
     """Ends code that has caught a refusal and tries again, which it might do forever."""
@@ -49,12 +54,20 @@ class Guard:
 
     - ``environments``: the user's, as they were before wavetank changed any variable.
     - ``loaded``: the URLs of the configurations that libraries had loaded by then.
-    - ``is_paused``: a fixture that may use the real cluster is running, so nothing is checked.
     """
+
+    CHILD_REQUEST = (
+        "a child process has sent a request to the simulated server, which only Python code in a "
+        "@procedure can reach; use self.kubectl or a client library there, or test the program "
+        "with the fixture tank_cluster"
+    )
+    """What the error says if a child process sends a request to the simulated server."""
+
+    HARMLESS_REQUESTS: tuple[bytes, ...] = ()
+    """The beginnings of those that are rejected without an error."""
 
     def __init__(self, environments: Sequence[Mapping[str, str]], loaded: Sequence[str]) -> None:
         self.environments = environments
-        self.is_paused = False
         self._loaded = loaded
         self._process = os.getpid()
         self._thread = real_thread_id()
@@ -66,22 +79,19 @@ class Guard:
     def clusters(self) -> UserClusters:
         """The user's clusters. The test itself may have set ``KUBECONFIG`` to a further one."""
         present = os.environ.get("KUBECONFIG", "")
-        if present not in self._clusters:
-            self._clusters[present] = UserClusters(
-                (*self.environments, present_environment()), self._loaded
-            )
-        return self._clusters[present]
+        known = self._clusters
+        if present not in known:
+            known[present] = UserClusters((*self.environments, present_environment()), self._loaded)
+        return known[present]
 
-    @contextmanager
-    def pausing(self) -> Iterator[None]:
-        """Give the block the user's default cluster, and refuse nothing."""
-        was_paused = self.is_paused
-        self.is_paused = True
-        try:
-            with as_users_default(self.environments[-1]):
-                yield
-        finally:
-            self.is_paused = was_paused
+    @property
+    def is_paused(self) -> bool:
+        """Whether the caller may use a real cluster, so that nothing is checked."""
+        return is_allowed()
+
+    def is_inherited(self, name: str, value: str) -> bool:
+        """Return whether a variable has the user's value, and not one that the test has chosen."""
+        return any(each.get(name) == value for each in self.environments)
 
     # Checks. Each returns only if the caller may go on.
 
@@ -103,9 +113,16 @@ class Guard:
             return
         if is_server_address(address) or _is_served_here(address):
             return
-        servers = self.clusters.servers
-        if (found := find_address(_as_named(address), servers)) is not None:
-            self.refuse_cluster(f"{action} {found}, your real cluster from {servers[found]}")
+        address = _as_named(address)
+        listed = self.clusters.servers
+        if (found := find_address(address, listed)) is not None:
+            self.refuse_cluster(f"{action} {found}, your real cluster from {listed[found]}")
+        opened = opened_servers()
+        found = find_address(address, opened)
+        if found is not None and found not in self.clusters.served:
+            self.refuse_cluster(
+                f"{action} {found}, your real cluster from {opened[found]}", possible_mock=found
+            )
 
     def check_in_rule(
         self, address: Any, execution: Execution[Any], action: str = "connects to"
@@ -150,11 +167,8 @@ class Guard:
 
     def rule_of(self, caller: FrameType) -> Execution[Any] | None:
         """Return the run whose rule or procedure has led to this frame, if one has."""
-        execution = present_execution(self._starter())
-        if self.is_paused or execution is None or execution.checks.is_checking:
-            return None
-        is_procedure = execution.rule_run is not None and execution.rule_run.is_procedure
-        if not (is_procedure or execution.phase is RunPhase.IN_RULE):
+        execution = running_rule(self._starter())
+        if execution is None:
             return None
         if package_of(caller) == "multiprocessing":  # it connects to its own processes
             return None
@@ -175,7 +189,7 @@ class Guard:
         """Return the error for what the user's present line does."""
         return NotSimulated(at_present_line(problem, self._thread))
 
-    def refuse_cluster(self, action: str) -> NoReturn:
+    def refuse_cluster(self, action: str, possible_mock: str = "") -> NoReturn:
         """Refuse a way to a real cluster, and say how the code gets the test's cluster instead."""
         __tracebackhide__ = True
         if is_served(os.environ.get("KUBECONFIG", "")):
@@ -184,12 +198,17 @@ class Guard:
         else:
             at_import = "set tank_default_cluster = true in pytest's configuration"
             kubeconfig = "self.kubeconfig"
-        self._refuse_action(
-            f"{action}; the request was not sent\n"
-            f"  for a client that is configured at import, {at_import}\n"
-            f"  in place of a path such as ~/.kube/config, pass {kubeconfig}, or no path\n"
-            "  to use the real cluster on purpose, do so in a fixture with a wider scope"
-        )
+        lines = [
+            f"{action}; the request was not sent",
+            f"for a client that is configured at import, {at_import}",
+            f"in place of a path such as ~/.kube/config, pass {kubeconfig}, or no path",
+            ON_PURPOSE,
+        ]
+        if possible_mock and present_execution(self._thread) is not None:
+            lines.append(
+                f'if that server is a mock, call self.allow_connections("{possible_mock}")'
+            )
+        self._refuse_action("\n  ".join(lines))
 
     def _refuse_action(self, action: str) -> NoReturn:
         __tracebackhide__ = True
@@ -213,8 +232,13 @@ class Guard:
         if execution and execution.rule_run and _is_in_own_code():
             execution.rule_run.stop(error)
         if is_repeated and real_thread_id() == self._thread:
-            raise _RepeatedRefusal(str(error))
+            self.end_retries(error)
         raise error
+
+    def end_retries(self, error: NotSimulated) -> NoReturn:
+        """Raise a repeated refusal as an exception that ``except Exception`` does not catch."""
+        __tracebackhide__ = True
+        raise _RepeatedRefusal(str(error))
 
     def note_refusal(self, error: NotSimulated) -> None:
         """Keep the first error for :meth:`take_refusal`. Any thread may call this."""
@@ -225,6 +249,15 @@ class Guard:
         refusal = self._refusal
         self._refusal = None
         return refusal
+
+
+def running_rule(thread: int | None = None) -> Execution[Any] | None:
+    """Return the run whose rule or procedure a thread is executing, by default the caller's."""
+    execution = present_execution(thread)
+    if execution is None or execution.checks.is_checking:
+        return None
+    is_procedure = execution.rule_run is not None and execution.rule_run.is_procedure
+    return execution if is_procedure or execution.phase is RunPhase.IN_RULE else None
 
 
 def _is_in_own_code() -> bool:

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import gc
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
 from wavetank.stateful.guard.default_cluster import configuration_modules
+from wavetank.stateful.guard.opened_kubeconfigs import note_server
 from wavetank.stateful.guard.simulated_address import server_url
 
 _simulated: dict[Any, Any] = {}
@@ -21,7 +23,20 @@ def _loaded() -> dict[Any, Any]:
 
 def loaded_servers() -> list[str]:
     """Return the URLs of the defaults. One without credentials is that of a mock."""
-    return [e.host for e in _loaded().values() if e is not None and (e.api_key or e.cert_file)]
+    return [each.host for each in _loaded().values() if _has_credentials(each)]
+
+
+def note_configured_clients() -> None:
+    """Count the server of each other configuration as opened, since no guard has seen its file."""
+    if not (classes := tuple(_loaded())):
+        return
+    for each in gc.get_referrers(*classes):
+        if type(each) in classes and _has_credentials(each):
+            note_server(each.host, "a kubeconfig that was loaded before the tests")
+
+
+def _has_credentials(configuration: Any) -> bool:
+    return configuration is not None and bool(configuration.api_key or configuration.cert_file)
 
 
 @contextmanager

@@ -4,19 +4,23 @@ from __future__ import annotations
 
 import os
 import socket
+import threading
 from collections.abc import Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from types import FrameType
 from typing import Any
 
 from wavetank.core.interception.patches import Patches
 from wavetank.core.interrupts.deadlines import ExternalTimeout
 from wavetank.stateful.guard.child_processes import ChildProcesses
+from wavetank.stateful.guard.child_requests import ChildRequests
 from wavetank.stateful.guard.connections import Connections
 from wavetank.stateful.guard.default_cluster import as_default_cluster
 from wavetank.stateful.guard.grpc_calls import guard_grpc
 from wavetank.stateful.guard.guard import Guard
 from wavetank.stateful.guard.loaded_configurations import keeping_configurations, loaded_servers
+from wavetank.stateful.guard.opened_kubeconfigs import watching_kubeconfigs
+from wavetank.stateful.guard.origins import track_origins
 from wavetank.stateful.guard.simulated_address import (
     is_server_address,
     kubeconfig_file,
@@ -90,9 +94,19 @@ def installed_guard() -> Iterator[Guard]:
 def _install(guard: Guard) -> None:
     _patches.enter_context(keeping_configurations())
     _set_default(_patches)
-    Connections(guard).patch(_patches)
-    _patches.enter_context(ChildProcesses(guard)).patch(_patches)
-    guard_grpc(_patches, guard)
+    install_checks(_patches, guard)
+    _patches.call_before(threading.Thread, "start", guard.note_thread)
+
+
+def install_checks(patches: Patches, guard: Guard) -> ChildRequests:
+    """Show a guard each connection and each child process. Return the listener for the latter."""
+    child_requests = patches.enter_context(closing(ChildRequests(guard)))
+    track_origins(patches)
+    patches.enter_context(watching_kubeconfigs())
+    Connections(guard).patch(patches)
+    ChildProcesses(guard, child_requests).patch(patches)
+    guard_grpc(patches, guard)
+    return child_requests
 
 
 def _set_default(patches: Patches) -> None:
@@ -113,7 +127,7 @@ def remembering(environment: Mapping[str, str]) -> Iterator[None]:
 @contextmanager
 def simulated_default() -> Iterator[None]:
     """Make the simulation the default cluster during the block, also at import. Refuse no other."""
-    with remembering(present_environment()), Patches() as patches:
+    with remembering(present_environment()), watching_kubeconfigs(), Patches() as patches:
         _set_default(patches)
         patches.call_before(socket.socket, "connect", _explain_request)
         yield

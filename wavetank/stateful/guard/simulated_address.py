@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-import atexit
-import os
 import socket
 from contextlib import closing, suppress
-from functools import cache
+from functools import cache, partial
 from pathlib import Path
 from shutil import rmtree
 from tempfile import mkdtemp
@@ -14,6 +12,7 @@ from types import FrameType
 from typing import Any
 
 from wavetank.core.interception.host_names import LOOPBACK, format_address, normal_address
+from wavetank.core.processes.exiting import after_exit_handlers
 from wavetank.core.servers.kubeconfigs import write_kubeconfig
 from wavetank.stateful.runtime.callers import NotSimulated, users_line
 
@@ -40,7 +39,7 @@ def _reserved_socket() -> socket.SocketType:
         reserved = socket.SocketType()
         reserved.bind((LOOPBACK, 0))
         if reserved.getsockname()[1] not in _PORTS_OF_REAL_SERVERS:
-            atexit.register(reserved.close)
+            after_exit_handlers(reserved.close)
             return reserved
         reserved.close()
 
@@ -84,14 +83,14 @@ def tell_parent(refusal: str) -> None:
 @cache
 def kubeconfig_file() -> str:
     """Return the path of a kubeconfig for :func:`server_url`. It lasts as long as this process."""
+    return str(write_kubeconfig(lasting_folder() / "kubeconfig", server_url()))
+
+
+def lasting_folder() -> Path:
+    """Return a new temporary folder, which outlasts the user's exit handlers."""
     folder = Path(mkdtemp(prefix="wavetank-"))
-    atexit.register(_remove_own_folder, folder, os.getpid())
-    return str(write_kubeconfig(folder / "kubeconfig", server_url()))
-
-
-def _remove_own_folder(folder: Path, owner: int) -> None:
-    if os.getpid() == owner:  # a fork inherits the handlers of its parent
-        rmtree(folder, ignore_errors=True)
+    after_exit_handlers(partial(rmtree, folder, ignore_errors=True))
+    return folder
 
 
 def request_outside_procedure(caller: FrameType) -> NotSimulated:

@@ -3,10 +3,14 @@
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from functools import lru_cache
+from io import FileIO
+from os import stat
 from pathlib import Path
+from stat import S_ISREG
 from typing import NamedTuple
 
 import yaml
@@ -25,10 +29,16 @@ _FILES_IN_HOME = (".kube/*", ".kube/config*/*")
 
 _MAX_FILE_BYTES = 10**7
 
+_HEAD_BYTES = 2**14
+
+_LIST_OF_KUBECONFIG = re.compile(rb"""(?:clusters|contexts|users)["']?\s*:""")
+"""Only these keys have long values, so one of them is in the head of every kubeconfig."""
+
 
 class ClusterEntry(NamedTuple):
     """A cluster of a kubeconfig. ``is_served`` says that ``wavetank serve`` has written it."""
 
+    url: str
     server: tuple[str, int]
     proxy: tuple[str, int] | None
     is_served: bool
@@ -39,11 +49,39 @@ def clusters_in(files: Iterable[Path]) -> Iterator[ClusterEntry]:
     for file in files:
         with suppress(OSError):
             if file.is_file() and file.stat().st_size < _MAX_FILE_BYTES:
-                yield from _parse(file.read_bytes())
+                yield from parse_clusters(file.read_bytes())
+
+
+def read_if_kubeconfig(file: str | Path) -> bytes:
+    """Return the content of a file that may be a kubeconfig. This is quick for any other file.
+
+    It calls neither ``open``, which is watched, nor a function that a test may have mocked.
+    """
+    with suppress(OSError, ValueError):
+        status = stat(file)  # noqa: PTH116
+        if S_ISREG(status.st_mode) and 0 < status.st_size < _MAX_FILE_BYTES:
+            with FileIO(file) as stream:
+                head = stream.read(_HEAD_BYTES)
+                if _LIST_OF_KUBECONFIG.search(head.replace(b"\0", b"")):  # also in UTF-16
+                    return head + stream.readall()
+    return b""
+
+
+def files_in_home(home: Path) -> list[Path]:
+    """Return the files in which people keep their kubeconfigs."""
+    return [file for pattern in _FILES_IN_HOME for file in sorted(home.glob(pattern))]
+
+
+def home_of(environment: Mapping[str, str]) -> Path:
+    """Return the home folder of a process with this environment."""
+    return Path(environment.get("HOME") or os.path.expanduser("~"))  # noqa: PTH111
 
 
 @lru_cache(maxsize=64)
-def _parse(content: bytes) -> list[ClusterEntry]:
+def parse_clusters(content: bytes) -> list[ClusterEntry]:
+    """Return the clusters in the content of a kubeconfig."""
+    if b"server" not in content.replace(b"\0", b""):  # parsing is slow
+        return []
     try:
         # kubectl reads JSON that is indented with tabs, which YAML forbids.
         document, *_ = yaml.safe_load_all(content.replace(b"\t", b" "))
@@ -57,7 +95,8 @@ def _parse(content: bytes) -> list[ClusterEntry]:
             extensions = [each.get("name") for each in cluster.get("extensions") or ()]
             proxy = address_of_url(cluster.get("proxy-url") or "")
             if server := address_of_url(cluster["server"], "https"):
-                clusters.append(ClusterEntry(server, proxy, SERVED_EXTENSION in extensions))
+                is_served = SERVED_EXTENSION in extensions
+                clusters.append(ClusterEntry(cluster["server"], server, proxy, is_served))
     return clusters
 
 
@@ -114,12 +153,11 @@ class UserClusters:
         return any(each.startswith(normal_address((name, ""))) for each in self.servers)
 
     def _add_environment(self, environment: Mapping[str, str]) -> None:
-        home = Path(environment.get("HOME") or os.path.expanduser("~"))  # noqa: PTH111
+        home = home_of(environment)
         for file in files_of(environment.get("KUBECONFIG", ""), environment.get("PWD", "")):
             self._add_file(file, "KUBECONFIG")
-        for pattern in _FILES_IN_HOME:
-            for file in sorted(home.glob(pattern)):
-                self._add_file(file, f"~/{file.relative_to(home).as_posix()}")
+        for file in files_in_home(home):
+            self._add_file(file, f"~/{file.relative_to(home).as_posix()}")
         self._add_server(in_cluster_server(environment), "KUBERNETES_SERVICE_HOST")
         for name, value in environment.items():
             if name in URL_VARIABLES:

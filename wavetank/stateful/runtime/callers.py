@@ -46,6 +46,21 @@ def is_called_by_user(caller: FrameType, *, default: bool = False) -> bool:
     return default
 
 
+def is_called_by_wavetank(caller: FrameType | None) -> bool:
+    """Return whether wavetank or Hypothesis makes a call for itself, directly or by a library.
+
+    What pytest calls is the user's, since a finalizer or a plugin's fixture may be a library's
+    function. ``subprocess`` only carries out a call that has been judged already.
+    """
+    for frame in outer_frames(caller):
+        kind = _kind_of_code(str(frame.f_globals.get("__name__")), frame.f_code.co_filename)
+        if kind is _Code.TOOL:
+            return package_of(frame) != "_pytest" and "CALLS_USERS_FUNCTIONS" not in frame.f_globals
+        if kind is not _Code.LIBRARY:
+            return kind is _Code.SUBPROCESS
+    return False
+
+
 class _Code(Enum):
     USER = auto()
     LIBRARY = auto()

@@ -1,0 +1,205 @@
+"""The guard of the code around wavetank's tests, which lasts until the process exits.
+
+A test's own guard ends with its function-scoped fixtures. But a wider fixture, a thread or an exit
+handler may go on to delete what the test has created in the simulation. This guard lies below that
+of each test. It refuses the user's clusters, and leaves the default cluster of the process alone,
+since an ordinary test may share a fixture that creates a client.
+"""
+
+from __future__ import annotations
+
+import os
+import sys
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager
+from types import FrameType
+from typing import Any, NoReturn, override
+
+from wavetank.core.interception.patches import Patches
+from wavetank.core.interception.thread_state import real_thread_id
+from wavetank.core.output.safe_text import escape_output
+from wavetank.core.processes.exiting import (
+    after_exit_handlers,
+    exit_now_with_failure,
+    exit_with_failure,
+)
+from wavetank.stateful.guard.guard import ON_PURPOSE, Guard
+from wavetank.stateful.guard.loaded_configurations import loaded_servers, note_configured_clients
+from wavetank.stateful.guard.origins import (
+    Origin,
+    adopt_threads,
+    is_allowed,
+    present_origin,
+    set_origin,
+)
+from wavetank.stateful.guard.refusal_text import at_present_line
+from wavetank.stateful.guard.scope import install_checks
+from wavetank.stateful.runtime.callers import NotSimulated
+
+_OUTSIDE_TESTS = "code outside the tests"
+
+_MAX_REPORTED = 5
+
+_REMEDIES = (
+    "a simulated cluster needs no clean-up; prepare it in the test or in a function-scoped "
+    f"fixture, and stop threads before the test ends\n  {ON_PURPOSE}"
+)
+
+
+def _print_refusals(text: str) -> None:
+    """Print the report of the refusals, after all that pytest has printed."""
+    sys.stdout.flush()
+    heading = "ERROR: this run fails, because wavetank has refused requests outside its tests:"
+    print(escape_output(f"{heading}\n{text}"), file=sys.stderr, flush=True)
+
+
+class ProcessGuard(Guard):
+    """It checks every thread, except while an ordinary test or its fixture is running.
+
+    Then it checks only the threads, jobs and tasks that code of a wavetank test has started.
+    """
+
+    CHILD_REQUEST = (
+        "a child process has sent a request outside a test, where no cluster answers; "
+        f"your real cluster has not got it\n  {_REMEDIES}"
+    )
+
+    HARMLESS_REQUESTS = (b"GET /version",)
+    """Google Cloud's wrapper of kubectl asks for that even before ``kubectl kustomize``."""
+
+    def __init__(self) -> None:
+        super().__init__((), loaded_servers())
+        self.has_refused = False
+        self._refusals: dict[str, None] = {}
+        self._is_ordinary = False
+        self._has_exited = False
+        self._report: Callable[[str], object] = _print_refusals
+        self._patches = Patches()
+        self._child_requests = install_checks(self._patches, self)
+        after_exit_handlers(self._report_at_exit)
+
+    def add_environment(self, environment: Mapping[str, str]) -> None:
+        """Refuse the clusters of this environment too, and those of the clients that exist now."""
+        self.environments = (*self.environments, environment)
+        self._clusters = {}
+        note_configured_clients()
+
+    def report_to(self, report: Callable[[str], object]) -> None:
+        """Pass the text of the refusals to this function, instead of printing it."""
+        self._report = report
+
+    # Whose code runs.
+
+    @property
+    def owner(self) -> str:
+        """That of the code which the caller runs now, as :meth:`switch_to` takes it."""
+        return present_origin().owner
+
+    def switch_to(self, owner: str | None) -> None:
+        """Say whose code the caller runs from now on: "" for an ordinary test, None for no test."""
+        self._switch(Origin(_OUTSIDE_TESTS if owner is None else owner), is_ordinary=owner == "")
+
+    @contextmanager
+    def running(self, owner: str) -> Iterator[None]:
+        """Switch to an owner during the block."""
+        outer = present_origin()
+        was_ordinary = self._is_ordinary
+        self.switch_to(owner)
+        try:
+            yield
+        finally:
+            self._switch(outer, is_ordinary=was_ordinary)
+
+    def _switch(self, origin: Origin, *, is_ordinary: bool) -> None:
+        self._child_requests.close()
+        adopt_threads()
+        self._clusters = {}  # a fixture may have created a cluster
+        self._refusal = None
+        self._is_ordinary = is_ordinary
+        set_origin(origin)
+
+    @property
+    @override
+    def is_paused(self) -> bool:
+        return is_allowed() or (self._is_ordinary and not self.owner)
+
+    # Checks.
+
+    @override
+    def is_inherited(self, name: str, value: str) -> bool:
+        return os.environ.get(name) == value or super().is_inherited(name, value)
+
+    @override
+    def check_connection(self, address: Any, caller: FrameType) -> None:
+        __tracebackhide__ = True
+        self.check_cluster(address)
+
+    @override
+    def rule_of(self, caller: FrameType) -> None:
+        return None
+
+    # Refusals.
+
+    @override
+    def error_here(self, problem: str) -> NotSimulated:
+        return NotSimulated(at_present_line(problem, real_thread_id()))
+
+    @override
+    def refuse_cluster(self, action: str, possible_mock: str = "") -> NoReturn:
+        __tracebackhide__ = True
+        subject = self.owner or _OUTSIDE_TESTS
+        if real_thread_id() != self._thread:
+            subject = f"a thread of {subject}"
+        self.refuse(f"{subject} {action}; the request was not sent\n  {_REMEDIES}")
+
+    @override
+    def end_retries(self, error: NotSimulated) -> NoReturn:
+        """pytest skips the remaining finalizers after any other ``BaseException``."""
+        __tracebackhide__ = True
+        import pytest  # a command may not need it otherwise
+
+        pytest.fail(str(error), pytrace=False)
+
+    @override
+    def note_refusal(self, error: NotSimulated) -> None:
+        super().note_refusal(error)
+        self.add_refusal(str(error))
+
+    def add_refusal(self, text: str) -> None:
+        """Keep the text of a refusal, which may be another process's, for the report."""
+        self.has_refused = True
+        if len(self._refusals) < _MAX_REPORTED:
+            self._refusals[text] = None
+        if self._has_exited and self.report_refusals():  # Python is freeing the last objects
+            exit_now_with_failure()
+
+    def report_refusals(self) -> bool:
+        """Report the refusals since the last report, and return whether there were any."""
+        refusals = self._refusals
+        self._refusals = {}
+        if refusals:
+            self._report("\n".join(refusals))
+        return bool(refusals)
+
+    def _report_at_exit(self) -> None:
+        self._child_requests.close()
+        self._has_exited = True
+        if self.report_refusals():
+            exit_with_failure()
+
+
+_installed: list[ProcessGuard] = []
+
+
+def guard_process(environment: Mapping[str, str]) -> ProcessGuard:
+    """Install the guard, unless that has been done. ``environment`` is the user's."""
+    if not _installed:
+        _installed.append(ProcessGuard())
+        _installed[0].switch_to(None)
+    _installed[0].add_environment(environment)
+    return _installed[0]
+
+
+def installed_process_guard() -> ProcessGuard | None:
+    """Return the guard, which an earlier or an outer session of pytest may have installed."""
+    return _installed[0] if _installed else None
