@@ -81,18 +81,21 @@ import at_import
 import runbooks
 from hypothesis.stateful import run_state_machine_as_test
 from kubernetes import client
+from wavetank import allow_real_cluster
 
 at_import.api.delete_namespaced_config_map("import", "default")
 
 @pytest.fixture(scope="module")
 def wide():
-    shipped.delete("wide-setup")
-    yield
-    shipped.delete("wide-teardown")
+    with allow_real_cluster():
+        shipped.delete("wide-setup")
+        yield
+        shipped.delete("wide-teardown")
 
 @pytest.fixture(scope="module")
 def late():
-    shipped.delete("late")
+    with allow_real_cluster():
+        shipped.delete("late")
 
 @pytest.fixture
 def prepares():

@@ -29,6 +29,7 @@ REGISTRIES = {
     "wavetank.manifests.adapters": ("_adapters",),
     "wavetank.invariants.invariant": ("_declared",),
     "wavetank.invariants.own.tracking": ("_registered", "_periodic", "_singletons"),
+    "wavetank.stateful.guard.opened_kubeconfigs": ("_unparsed", "_servers", "_mocks"),
     "wavetank.model.api.kind_names": ("_registered",),
 }
 """The containers that users' code adds to, by module. List a new one here."""

@@ -4,7 +4,14 @@ import multiprocessing
 import os
 import subprocess
 import sys
-from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
+from concurrent.futures import (
+    BrokenExecutor,
+    InterpreterPoolExecutor,
+    ProcessPoolExecutor,
+    ThreadPoolExecutor,
+)
+from contextlib import suppress
+from pathlib import Path
 from urllib.request import urlopen
 
 import pytest
@@ -153,3 +160,61 @@ def test_a_start_by_a_pools_worker_is_checked(cluster, delete):
 def test_another_context_is_a_mistake(cluster, delete):
     with pytest.raises(NotSimulated, match="a command names the context prod"), guarding():
         subprocess.run([*delete, "--context=prod"])
+
+
+def output_of(script, **options):
+    return subprocess.check_output(["sh", "-c", script], text=True, **options).split()
+
+
+def test_a_childs_home_has_everything_but_the_kube_folder(cluster, tmp_path):
+    (tmp_path / "notes").write_text("first")
+    (tmp_path / "removed").touch()
+    with guarding():
+        assert output_of("ls -A ~; cat ~/notes") == ["notes", "removed", "first"]
+        (tmp_path / "removed").rename(tmp_path / ".new")
+        assert output_of("echo second > ~/notes; LC_ALL=C ls -A ~", env={}) == [".new", "notes"]
+        assert os.system("test ! -e ~/.kube") == 0
+        with ProcessPoolExecutor(1, multiprocessing.get_context("spawn")) as pool:
+            assert not (pool.submit(Path.home).result() / ".kube").exists()
+        assert os.environ["HOME"] == str(tmp_path)
+    assert (tmp_path / "notes").read_text() == "second\n"
+
+
+def test_a_home_that_leads_to_no_real_cluster_stays(cluster, server, tmp_path):
+    own = tmp_path / "own"
+    (own / ".kube").mkdir(parents=True)
+    with guarding():
+        (own / ".kube/config").symlink_to(os.environ["KUBECONFIG"])
+        assert output_of("echo $HOME", env={"HOME": own}) == [str(own)]
+        write_users_kubeconfig(own / ".kube/prod", server.url)
+        assert output_of("ls -A ~", env={"HOME": own}) == []
+
+
+def test_each_inherited_variable_with_a_kubeconfig_gets_the_default(cluster, monkeypatch):
+    monkeypatch.setenv("K8S_AUTH_KUBECONFIG", str(cluster.kubeconfig))
+    with guarding():
+        assert output_of("echo $K8S_AUTH_KUBECONFIG") == [os.environ["KUBECONFIG"]]
+
+
+def test_a_kubeconfig_of_any_path_is_not_given_to_a_process(server, delete, tmp_path):
+    file = write_users_kubeconfig(tmp_path / "project/prod.yaml", server.url)
+    starts = [
+        ([*delete, "--kubeconfig", file], None),
+        (["sh", "deploy.sh", "prod.yaml"], None),
+        (["true"], {"KUBE_CONFIG_PATH": file}),
+    ]
+    for command, environment in starts:
+        with pytest.raises(NotSimulated, match=r"real cluster from .*prod.yaml"), guarding():
+            subprocess.run(command, env=environment, cwd=file.parent)
+    assert not server.requests
+
+
+def test_a_new_interpreter_is_refused_even_if_a_pool_hides_the_error():
+    def go(self):
+        with suppress(BrokenExecutor), InterpreterPoolExecutor(1) as pool:
+            pool.submit(int).result()
+
+    with pytest.raises(NotSimulated, match="a new interpreter"):
+        once(go)
+    with pytest.raises(NotSimulated, match="a new interpreter"), guarding():
+        go(None)

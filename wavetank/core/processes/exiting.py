@@ -27,7 +27,7 @@ class _LastArgument:
             if process == os.getpid():
                 callback()
         if os.getpid() in _failed_processes:
-            exit_now_with_failure()
+            _exit_now()
 
 
 def after_exit_handlers(callback: Callable[[], object]) -> None:
@@ -41,7 +41,7 @@ def exit_with_failure() -> None:
     _failed_processes.add(os.getpid())
 
 
-def exit_now_with_failure() -> None:
+def _exit_now() -> None:
     """End the process with the code 1. Python has no other way to change the code this late."""
     for stream in (sys.stdout, sys.stderr):
         with suppress(OSError, ValueError):

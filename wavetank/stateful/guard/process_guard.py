@@ -18,11 +18,7 @@ from typing import Any, NoReturn, override
 from wavetank.core.interception.patches import Patches
 from wavetank.core.interception.thread_state import real_thread_id
 from wavetank.core.output.safe_text import escape_output
-from wavetank.core.processes.exiting import (
-    after_exit_handlers,
-    exit_now_with_failure,
-    exit_with_failure,
-)
+from wavetank.core.processes.exiting import after_exit_handlers, exit_with_failure
 from wavetank.stateful.guard.guard import ON_PURPOSE, Guard
 from wavetank.stateful.guard.loaded_configurations import loaded_servers, note_configured_clients
 from wavetank.stateful.guard.origins import (
@@ -50,7 +46,7 @@ def _print_refusals(text: str) -> None:
     """Print the report of the refusals, after all that pytest has printed."""
     sys.stdout.flush()
     heading = "ERROR: this run fails, because wavetank has refused requests outside its tests:"
-    print(escape_output(f"{heading}\n{text}"), file=sys.stderr, flush=True)
+    print(escape_output(f"{heading}\n{text}\n  {_REMEDIES}"), file=sys.stderr, flush=True)
 
 
 class ProcessGuard(Guard):
@@ -72,7 +68,6 @@ class ProcessGuard(Guard):
         self.has_refused = False
         self._refusals: dict[str, None] = {}
         self._is_ordinary = False
-        self._has_exited = False
         self._report: Callable[[str], object] = _print_refusals
         self._patches = Patches()
         self._child_requests = install_checks(self._patches, self)
@@ -156,6 +151,8 @@ class ProcessGuard(Guard):
     def end_retries(self, error: NotSimulated) -> NoReturn:
         """pytest skips the remaining finalizers after any other ``BaseException``."""
         __tracebackhide__ = True
+        if self._is_ordinary:  # the exception would leave a task, and end the ordinary test
+            raise error
         import pytest  # a command may not need it otherwise
 
         pytest.fail(str(error), pytrace=False)
@@ -169,9 +166,7 @@ class ProcessGuard(Guard):
         """Keep the text of a refusal, which may be another process's, for the report."""
         self.has_refused = True
         if len(self._refusals) < _MAX_REPORTED:
-            self._refusals[text] = None
-        if self._has_exited and self.report_refusals():  # Python is freeing the last objects
-            exit_now_with_failure()
+            self._refusals[text.replace(f"\n  {_REMEDIES}", "")] = None
 
     def report_refusals(self) -> bool:
         """Report the refusals since the last report, and return whether there were any."""
@@ -183,7 +178,6 @@ class ProcessGuard(Guard):
 
     def _report_at_exit(self) -> None:
         self._child_requests.close()
-        self._has_exited = True
         if self.report_refusals():
             exit_with_failure()
 
