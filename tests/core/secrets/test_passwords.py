@@ -139,6 +139,9 @@ def test_a_setting_that_is_named_like_a_credential_has_a_password(name, password
         *("GOOGLE_APPLICATION_CREDENTIALS=/etc/key.json", "existingSecret=db", "BYPASS=cache"),
         *("URL=postgres://app:$(PASSWORD)@db", "REPO=ssh://git@host/shop", "MAX_TOKENS=4096"),
         "password=<secret>",
+        *("ping=1000", "pinned=4829", "spin=4829", "SPIN=4829", "maxSpin=4829", "mapping=8080"),
+        *("cpu-pin=1024", "vcpuPin=1024", "VERSION_PIN=2024", "LED_PIN=17", "pin=0-3,8"),
+        *("pin=v1.2.3", "pin=true", "PIN_LENGTH=1000", "BYPASS_CODE=4829"),
     ],
 )
 def test_a_harmless_setting_stays(setting):
@@ -172,3 +175,21 @@ def test_a_word_is_hidden_as_the_value_of_a_field_that_can_have_a_password(field
     register_passwords({"args": ["--password=admin"]})
     shown = hide_in_message(f"'admin': {field} is 'other' instead of 'admin'")
     assert shown == f"'admin': {field} is 'other' instead of 'redacted'"
+
+
+@pytest.mark.parametrize(
+    "name",
+    [
+        *("pin", "PIN", "card_pin", "cardPin", "HSMPin", "userPIN", "SIMPIN", "pinCode"),
+        *("PIN_NUMBER", "passcode", "PASSCODE", "door-pass-code"),
+    ],
+)
+@pytest.mark.parametrize("password", ["0042", "482913", "12-34-56", "x7Kq"])
+def test_a_pin_or_a_passcode_is_a_password(name, password):
+    def places(value):
+        variable = {"env": [{"name": name, "value": value}]}
+        texts = [f"{name}: {value}", f"run --{name} {value}", f"got {{'{name}': '{value}'}}"]
+        return [variable, {"data": {name: value}}, {"spec": {name: value}}, *texts]
+
+    assert hidden(places(password)) == places("redacted_1")
+    assert hidden({"spec": {name: 4829}}) == {"spec": {name: 0}}

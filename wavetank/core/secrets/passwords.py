@@ -19,10 +19,22 @@ from wavetank.core.secrets.secret_annotations import LABEL_FIELDS, REDACTED
 Replace = Callable[[str], str | None]
 """Returns the placeholder for a password, or None to keep the password."""
 
-_HINT = r"pass|pw|secret|token|cred|auth|key|salt|dsn|\bpin\b|erlang.?cookie"
+_PINNED_THINGS = ("cpu", "core", "numa", "node", "gpio", "version", "image", "cert")
+_PIN = (
+    r"(?=pin)"
+    + "".join(rf"(?<!{each})(?<!{each}[_.-])" for each in _PINNED_THINGS)
+    + r"(?:(?<![a-z])|(?-i:(?<=[a-z])(?=P)|(?=Pi))|(?<=card|user)|(?<=sim))"
+    + r"pin(?:[_.-]?(?:code|number))?"
+)
+"""Matches the word in ``card_pin`` and ``cardPin``, but not in ``spin`` or ``cpu-pin``."""
+
+_HINT = (
+    r"pass|pw|secret|token|cred|auth|key|salt|dsn|erlang.?cookie"
+    rf"|\bpin\b|{_PIN}[_.-]?\d*(?![\w.-])"
+)
 _PASSWORD_WORD = (
     r"pass(?:word|wd|phrase)|(?<!by)(?<!com)(?<!proxy_)(?<!cgi_)(?<!sgi_)(?<!grpc_)pass|pwd?"
-    r"|token|api[_.-]?key|client[_.-]?secret"
+    rf"|(?<!by)(?<!com)pass[_.-]?code|{_PIN}|token|api[_.-]?key|client[_.-]?secret"
 )
 
 CREDENTIAL_KEY = (
@@ -46,6 +58,10 @@ _NO_PASSWORD = re.compile(
     r"|(?:\$[({]|\{\{|`|[a-z][\w+]*://).*|\$[A-Z_][A-Z\d_]*|\$[a-z_]+"  # a reference or a URL
     r"|\.{0,2}/[a-z]+(?:/[\w.-]+)*/?"  # a path
 )
+_PIN_NAME = re.compile(rf"(?i){_PIN}[_.-]?\d*$")
+_NO_PIN = re.compile(r"\d\d?(?:[,-]\d\d?(?:,\d\d?(?:-\d\d?)?)*)?|[v=~^<>]*\d+(?:\.\d+)+\S*")
+"""Matches the number of a hardware pin, a list of CPUs, or a pinned version."""
+
 _PLACEHOLDER = re.compile(rf'{REDACTED}(?:[_-]\d+)?!?\s*|\{{"{REDACTED}":.*')
 _FIELDS_WITHOUT_PASSWORDS = LABEL_FIELDS | {"description", "expression", "pattern", "rule"}
 
@@ -116,6 +132,8 @@ def _is_password(name: str, value: str, names: re.Pattern[str] = _SETTING_NAME) 
     if not CREDENTIAL_NAME.match(name) or _NO_PASSWORD.fullmatch(value):
         return False
     if _PLACEHOLDER.fullmatch(value) or _PLACEHOLDER.fullmatch(decode_base64(value)):
+        return False
+    if _NO_PIN.fullmatch(value) and _PIN_NAME.search(name):
         return False
     return bool(names.search(name) or (names is _SETTING_NAME and _GENERATED.fullmatch(value)))
 
