@@ -3,6 +3,9 @@
 from __future__ import annotations
 
 import sys
+from inspect import isfunction, unwrap
+from types import ModuleType
+from typing import Any
 
 import pytest
 
@@ -30,3 +33,32 @@ def is_trace_item(item: pytest.Item) -> bool:
 def is_simulation_test(item: pytest.Item) -> bool:
     """Return whether it is a machine's ``TestCase``, or uses ``tank`` or ``tank_simulation``."""
     return is_machine(item) or "tank_simulation" in getattr(item, "fixturenames", ())
+
+
+def uses_wavetank(item: Any) -> bool:
+    """Return whether it uses a simulation or a served cluster, replays a trace, or hunts."""
+    if is_simulation_test(item) or "tank_cluster" in getattr(item, "fixturenames", ()):
+        return True
+    return type(item).__module__.startswith("wavetank.") or _names_machine(item)
+
+
+def _names_machine(item: Any) -> bool:
+    """Return whether a test function runs a machine itself, as with Hypothesis's runner."""
+    base = getattr(sys.modules.get("wavetank.stateful.base"), "ModelMachine", None)
+    function = unwrap(getattr(item, "function", None) or len)
+    if base is None or not isfunction(function):
+        return False
+    from wavetank.core.modules.lazy_imports import imported_value
+    from wavetank.invariants.visibility import with_nested_code
+
+    names = {name for code in with_nested_code(function.__code__) for name in code.co_names}
+    named = [function.__globals__.get(each, sys.modules.get(each)) for each in names]
+    named = list(map(imported_value, named))
+    modules = [vars(each) for each in named if type(each) is ModuleType]
+    parameters = item.callspec.params.values() if hasattr(item, "callspec") else ()
+    values: list[Any] = [
+        *named,
+        *(each.get(name) for each in modules for name in names),
+        *parameters,
+    ]
+    return any(issubclass(type(each), type) and base in each.__mro__ for each in values)

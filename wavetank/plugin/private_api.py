@@ -5,6 +5,8 @@
 
 from __future__ import annotations
 
+import logging
+import os
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from copy import copy
@@ -50,6 +52,16 @@ def take_captured(config: pytest.Config) -> dict[str, str]:
         captured["log"] = logs.report_handler.stream.getvalue()
         logs.report_handler.reset()
     return captured
+
+
+def uncaptured_log_handlers(config: pytest.Config) -> Iterator[logging.Handler]:
+    """Yield the handlers of the live log and of ``--log-file``, if they write anything."""
+    logs: Any = config.pluginmanager.getplugin("logging-plugin")
+    if logs is not None:
+        if not isinstance(logs.log_cli_handler, logging.NullHandler):
+            yield logs.log_cli_handler
+        if getattr(logs.log_file_handler.stream, "name", None) != os.devnull:
+            yield logs.log_file_handler
 
 
 def error_of_test_case(item: pytest.Item) -> BaseException | None:

@@ -6,19 +6,19 @@ report would find those pieces.
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import Any
 
 import pytest
 
 from wavetank.core.secrets.secret_annotations import REDACTED
-from wavetank.core.secrets.secret_texts import has_hidden_values, hide_in_message
 
 
-def explain_without_values(config: pytest.Config, op: str, left: object, right: object) -> Any:
+def explain_without_values(
+    config: pytest.Config, op: str, left: object, right: object, hide: Callable[[str], str]
+) -> Any:
     """Return the plugins' explanations for masked operands, or None if they need no mask."""
-    if not has_hidden_values():
-        return None
-    masks = _Masks()
+    masks = _Masks(hide)
     try:
         masked_left = masks.apply(left)
         masked_right = masks.apply(right)
@@ -35,20 +35,34 @@ def explain_without_values(config: pytest.Config, op: str, left: object, right: 
 class _Masks:
     """Equal operands get equal placeholders, so the diff still shows where the two differ."""
 
-    def __init__(self) -> None:
+    def __init__(self, hide: Callable[[str], str]) -> None:
+        self._hide = hide
         self.numbers: dict[str, int] = {}
 
     def apply(self, value: Any) -> Any:
         if isinstance(value, _Masked):
             return value
         text = repr(value)
-        hidden = hide_in_message(text)
+        hidden = self._hide(text)
         if hidden == text:
             return value
         if type(value) is dict:
-            return {self.apply(key): self.apply(each) for key, each in value.items()}
+            return {self.apply(key): self._under(key, each) for key, each in value.items()}
         if type(value) in (list, tuple, set, frozenset):
             return type(value)(map(self.apply, value))
+        return self._mask(text, hidden)
+
+    def _under(self, key: object, value: Any) -> Any:
+        """Mask a value of a dictionary. Only its key may show that it is a password."""
+        masked = self.apply(value)
+        if masked is not value or not isinstance(value, str | bytes | int):
+            return masked
+        start = self._hide(f"{{{key!r}: ")
+        text = repr(value)
+        hidden = self._hide(f"{start}{text}}}").removeprefix(start).removesuffix("}")
+        return value if hidden == text else self._mask(text, hidden)
+
+    def _mask(self, text: str, hidden: str) -> _Masked:
         number = self.numbers.setdefault(text, len(self.numbers) + 1)
         return _Masked(hidden.replace(REDACTED, f"{REDACTED}_{number}"), number)
 

@@ -1,12 +1,12 @@
 """Escapes pytest's reports, before the terminal, JUnit or a worker of pytest-xdist gets them.
 
 Any exception, warning or captured line may quote a manifest, so all of them are escaped once the
-simulator is loaded. The reports of a project that does not use wavetank stay as they are.
+simulator is loaded. The reports of a project that does not use wavetank stay as they are. Those of
+wavetank's tests also lose the passwords that only their form gives away.
 """
 
 from __future__ import annotations
 
-import re
 import sys
 from collections.abc import Generator
 from pathlib import Path
@@ -17,11 +17,12 @@ import pytest
 
 from wavetank.core.output.log_commands import escape_inline_log_commands
 from wavetank.core.output.safe_text import escape_output
+from wavetank.core.secrets.program_output import hide_in_output
+from wavetank.core.secrets.secret_texts import has_hidden_values, hide_in_message
+from wavetank.plugin.present_test import PresentTest
+from wavetank.plugin.report_passwords import COLOUR, hide_passwords_in
 from wavetank.plugin.safe_comparisons import explain_without_values
 from wavetank.plugin.summary import BRIEF_ATTRIBUTE
-
-_COLOUR = re.compile(r"\x1b\[[0-9;]*m")
-"""pytest's colours in a comparison or a log line, which look like those in the input."""
 
 _PACKAGE = Path(__file__).parents[1]
 
@@ -35,16 +36,26 @@ class SafeReports:
 
     def __init__(self, config: pytest.Config) -> None:
         self._is_own_suite = config.rootpath == _PACKAGE.parent
+        self._test = PresentTest(config)
+        config.pluginmanager.register(self._test)
 
     @pytest.hookimpl(wrapper=True, tryfirst=True)
     def pytest_runtest_makereport(self) -> Generator[None, Any, Any]:
         """Escape the report of a test."""
-        return self._escape_report((yield))
+        report = yield
+        if report.sections or not report.passed:
+            self._test.register_served_values()
+        if self._test.uses_wavetank:
+            hide_passwords_in(report)
+        return self._escape_report(report)
 
     @pytest.hookimpl(wrapper=True, tryfirst=True)
     def pytest_make_collect_report(self) -> Generator[None, Any, Any]:
         """Escape the error of a module that reads manifests when it is imported."""
-        return self._escape_report((yield))
+        report = yield
+        if report.failed and _is_simulator_loaded():
+            hide_passwords_in(report)
+        return self._escape_report(report)
 
     @pytest.hookimpl(wrapper=True, tryfirst=True)
     def pytest_assertrepr_compare(
@@ -52,14 +63,19 @@ class SafeReports:
     ) -> Generator[None, Any, Any]:
         """Keep the pieces of passwords and of Secrets' values out of the diff of an assertion."""
         explanations = yield
-        masked = explain_without_values(config, op, left, right)
+        if not (self._test.uses_wavetank or has_hidden_values()):
+            return explanations
+        self._test.register_served_values()
+        hide = hide_in_output if self._test.uses_wavetank else hide_in_message
+        masked = explain_without_values(config, op, left, right, hide)
         return explanations if masked is None else masked
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_warning_recorded(self, warning_message: WarningMessage) -> None:
         """Escape a warning."""
         text = str(warning_message.message)
-        if _is_simulator_loaded() and (escaped := escape_output(text)) != text:
+        hidden = hide_in_output(text) if self._test.uses_wavetank else text
+        if _is_simulator_loaded() and (escaped := escape_output(hidden)) != text:
             warning_message.message = escaped
 
     def pytest_make_parametrize_id(self, val: object) -> str | None:
@@ -86,7 +102,7 @@ class SafeReports:
     def _escaped(self, part: Any) -> Any:
         """Escape each string in a part of a report. pytest's own objects are changed in place."""
         if isinstance(part, str):
-            return escape_output(_COLOUR.sub("", str(part)))
+            return escape_output(COLOUR.sub("", str(part)))
         if type(part) in (list, tuple):
             return type(part)(map(self._escaped, part))
         if hasattr(part, "toterminal") and hasattr(part, "__dict__"):

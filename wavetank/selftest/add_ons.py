@@ -74,7 +74,7 @@ PROGRAMS = AddOn(
         "programs.kubernetes.machine_test": "run_machine",
         "programs.kubernetes.releases": "find_release KubernetesRelease",
         "programs.operators.mocks": "has_mocks",
-        "programs.serve.cluster": "serving Cluster",
+        "programs.serve.cluster": "config_of serving Cluster",
     },
 )
 

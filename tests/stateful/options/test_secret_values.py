@@ -194,7 +194,7 @@ def test_a_value_in_base64_is_visibly_hidden(manifest, tank_simulation, pytestco
     first = {"value": encoded(VALUES["password"])}
     second = {"value": encoded(b"app:" + VALUES["password"])}
     assert hide_in_message(f"{first} {second}") == "{'value': 'redacted'} {'value': 'redacted'}"
-    explanations = explain_without_values(pytestconfig, "==", first, second)
+    explanations = explain_without_values(pytestconfig, "==", first, second, hide_in_message)
     assert explanations[0][0] == "{'value': 'redacted_1'} == {'value': 'redacted_2'}"
 
 

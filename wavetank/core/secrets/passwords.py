@@ -69,7 +69,7 @@ _NAME = rf"(?<![\w.-])(?P<name>(?=[\w.-]{{0,60}}?(?i:{_HINT}))[\w.-]++)"
 _NEXT_SETTING = r"""[;&,][\w ]{1,30}=|&&|["'][,\]})]|(?<! ) ++(?:#|--?\w|[\w.]+=|\\\n)"""
 _NOT_NESTED = r"""(?![{\[]++\\?["']?[\w.-]++\\?["']?[:=])"""
 _QUOTED = (
-    r"""(?:(?:""(?="))?"(?P<double>(?:[^"\\\n]|\\.)*+)"|\\"(?P<escaped>.*?)\\"|"""
+    r"""b?(?:(?:""(?="))?"(?P<double>(?:[^"\\\n]|\\.)*+)"|\\"(?P<escaped>.*?)\\"|"""
     r"""'(?P<single>(?:[^'\n]|'')*+)')"""
 )
 _WORD = rf"""(?:{_QUOTED}|{_NOT_NESTED}(?P<plain>(?:(?!{_NEXT_SETTING})\S)+(?<![;,"'\]}})])))"""
@@ -138,10 +138,31 @@ def _is_password(name: str, value: str, names: re.Pattern[str] = _SETTING_NAME) 
     return bool(names.search(name) or (names is _SETTING_NAME and _GENERATED.fullmatch(value)))
 
 
-def replace_passwords(text: str, replace: Replace, forms: tuple[str, ...] = _FORMS) -> str:
-    """Replace the passwords in the URLs, settings and options of a text."""
+def replace_passwords(
+    text: str,
+    replace: Replace,
+    forms: tuple[str, ...] = _FORMS,
+    *,
+    unless: re.Pattern[str] | None = None,
+) -> str:
+    """Replace the passwords in the URLs, settings and options of a text.
+
+    A setting stays if ``unless`` is found in it.
+    """
+
+    def replace_setting(found: re.Match[str]) -> str:
+        return found[0] if unless and unless.search(found[0]) else _replace_value(replace, found)
+
     for form in _forms_with_passwords(text, forms):
-        text = re.sub(form, partial(_replace_value, replace), text)
+        text = re.sub(form, replace_setting, text)
+    return text
+
+
+def replace_passwords_in_lists(text: str, replace: Replace) -> str:
+    """Replace the passwords of the commands that a text has as lists of Python or JSON."""
+    for separator in ("', '", '", "', '","'):
+        if separator in text:
+            text = separator.join(_map_command(text.split(separator), replace))
     return text
 
 

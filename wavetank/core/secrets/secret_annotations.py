@@ -27,7 +27,7 @@ MIN_SEARCHED_LENGTH = 6
 """Length below which a value is not searched for in free text, where it would match by chance."""
 
 MIN_FRAGMENT_LENGTH = 16
-"""Length from which a line of a value is hidden by itself. A shorter one may be any file's."""
+"""Length from which a line of a value is hidden in any text. A shorter one may be any file's."""
 
 MIN_WORD_LENGTH = 3
 """Length below which a value is not recognized even as a whole word."""

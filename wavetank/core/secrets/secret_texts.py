@@ -28,6 +28,13 @@ from wavetank.core.secrets.secret_annotations import (
     MIN_WORD_LENGTH,
     REDACTED,
 )
+from wavetank.core.secrets.secret_lines import (
+    NEIGHBOURING_LINES,
+    hide_neighbouring_lines,
+    lines_of,
+    quoted_spellings,
+    register_neighbours,
+)
 
 BASE64 = re.compile(r"[A-Za-z0-9+/]{8,}={0,2}")
 ORDINARY_WORD = re.compile(r"[A-Za-z][a-z]{,11}")
@@ -44,8 +51,17 @@ _WORD_BEFORE = re.compile(r"([\w./-]{1,200})\W{0,12}\Z")
 _GAP_BEFORE_VALUE = r"""(?:\\x0a|\\n|[^\w\n]|value|b(?=['"])){1,12}?"""
 """Matches what is between the two in ``a=x``, ``put('a', b'x')`` and ``key='a', value='x'``."""
 
-_IN_QUOTES = r"""(?<=['"])(?:{})(?=(?:\\n)?\\*['"])"""
-_AS_WORD = r"(?:(?<![A-Za-z\d])|(?<=\\n))(?:{})(?![A-Za-z\d])"
+# The surroundings of a value. The group has those before it.
+_IN_QUOTES = r"""(['"]|\\n)(?:{})(?=(?:\\r)?(?:\\n|\\*['"]))"""
+_IN_DIFF = r"(?m)^(E? *[-+] )(?:{})(?=\r?$)"
+_AS_OPERAND = r"(\bassert |\bwhere | [=!]= )(?=\d)(?:{})(?![\w.])"
+_AS_LINE = r"(?m)^([ \t]*)(?:{})(?=[ \t\r]*$)"
+_AS_WORD = r"((?<![A-Za-z\d])|(?<=\\[nrt]))(?:{})(?![A-Za-z\d])"
+
+_CODE = re.compile(r"(?=.*\d|.*[a-z][A-Z])[^\s:=]+=*|[a-z]+(?:-[a-z]+)+")
+"""Matches a line that is no word and no setting, such as a recovery code."""
+
+_MIN_QUOTED_PASSWORD_LENGTH = 4
 
 _IDENTIFYING_KEYS = ("stable_id", "trigger")
 """Their values must match an acceptance. They name a port, a field or a host, and no credential."""
@@ -69,10 +85,13 @@ Messages lose them wherever no letter or digit is next to them.
 """
 
 QUOTED_VALUES: set[str] = set()
-"""The values in a test's Secrets that are too short or too ordinary to be searched for.
+"""The values, lines and passwords that are too short or too ordinary to be searched for.
 
-Messages lose them where they are all that a pair of quotes has, as in ``b'4711'``.
+Messages lose them where they stand alone: as in ``b'4711'``, ``assert 4711 == 0`` or ``+ 4711``.
 """
+
+SHORT_CODES: set[str] = set()
+"""The short lines of values that no text has by chance. Messages lose them like long lines."""
 
 PUBLIC_TERMS = {
     *("violated", "undecided", "survives", "outage", "rollout"),
@@ -111,11 +130,28 @@ def register_stored_password(
         before = key if found is None else found[1]
         PASSWORDS_AFTER_WORDS.update(product((before, *other_words), spellings))
     if "\n" in password:  # a report or pytest's diff may quote its lines apart
-        lines = (each.strip() for each in password.splitlines())
-        WHOLE_VALUES.update(each for each in lines if len(each) >= MIN_FRAGMENT_LENGTH)
+        register_lines(password)
     encoded = b64encode(data).decode().rstrip("=")
     if BASE64.fullmatch(encoded):  # an assertion may quote only its start or its end
         HIDDEN_IN_MESSAGES[encoded] = password
+
+
+def register_lines(
+    value: str, is_private: Callable[[str], bool] = lambda line: len(line) >= MIN_WORD_LENGTH
+) -> None:
+    """Keep the lines of a value out of messages. One that is not private needs its neighbour."""
+    lines = lines_of(value)
+    register_neighbours(lines)
+    for indented in lines:
+        line = indented.strip()
+        if not is_private(line):
+            continue
+        if len(line) >= MIN_FRAGMENT_LENGTH:
+            WHOLE_VALUES.update(quoted_spellings(line))
+        elif len(line) >= MIN_SEARCHED_LENGTH and _CODE.fullmatch(line):
+            SHORT_CODES.update(quoted_spellings(line))
+        else:
+            QUOTED_VALUES.update(quoted_spellings(line), quoted_spellings(indented))
 
 
 def _register(password: str, spellings: Iterable[str], names: str = "") -> bool:
@@ -123,7 +159,11 @@ def _register(password: str, spellings: Iterable[str], names: str = "") -> bool:
     values = dict.fromkeys(spellings, password)
     LITERAL_PASSWORDS.update((password, *values))
     is_name = all(each in names for each in password.split("/"))
-    if len(password) < MIN_SEARCHED_LENGTH or is_name or ORDINARY_WORD.fullmatch(password):
+    if is_name or ORDINARY_WORD.fullmatch(password):
+        return False
+    if len(password) < MIN_SEARCHED_LENGTH:
+        if len(password) >= _MIN_QUOTED_PASSWORD_LENGTH:  # such as a PIN
+            QUOTED_VALUES.update(quoted_spellings(password))
         return False
     HIDDEN_IN_TRACES.update(values)
     HIDDEN_IN_MESSAGES.update(values)
@@ -194,13 +234,15 @@ def replace_values(
 
 def has_hidden_values() -> bool:
     """Return whether this process knows any value that a message must not have."""
-    return bool(HIDDEN_IN_MESSAGES or LITERAL_PASSWORDS or WHOLE_VALUES or QUOTED_VALUES)
+    short = QUOTED_VALUES or SHORT_CODES or NEIGHBOURING_LINES
+    return bool(HIDDEN_IN_MESSAGES or LITERAL_PASSWORDS or WHOLE_VALUES or short)
 
 
 def may_have_value(text: str) -> bool:
     """Return whether a text has a known value in any place, even one that is short or a word."""
     known = (*HIDDEN_IN_TRACES, *HIDDEN_IN_MESSAGES, *LITERAL_PASSWORDS, *WHOLE_VALUES)
-    words = (each for each in (*known, *QUOTED_VALUES) if len(each) >= MIN_WORD_LENGTH)
+    short = (*QUOTED_VALUES, *SHORT_CODES)
+    words = (each for each in (*known, *short) if len(each) >= MIN_WORD_LENGTH)
     if any(each in text for each in words):
         return True
     return hide_in_message(replace_values(text, HIDDEN_IN_TRACES, lambda e: REDACTED)) != text
@@ -211,12 +253,15 @@ def hide_in_message(text: str) -> str:
 
     A value that has been wrapped or escaped is not found, so code that does so calls this first.
     """
-    return _replace_between(hide_distinctive_values(text), QUOTED_VALUES, _IN_QUOTES)
+    text = hide_neighbouring_lines(_hide_searched_values(text))
+    text = _replace_between(text, WHOLE_VALUES, _AS_WORD)
+    text = _replace_between(text, SHORT_CODES, _AS_WORD)
+    return _replace_between(text, QUOTED_VALUES, _IN_QUOTES, _IN_DIFF, _AS_OPERAND)
 
 
-def hidden_first_line(text: str) -> str:
-    """Return the first line of a message, without the values. One may continue on the next line."""
-    return hide_in_message(text).strip().partition("\n")[0]
+def hide_lone_values(text: str) -> str:
+    """Return a text of the user's code without the short values that are all of a line."""
+    return _replace_between(text, QUOTED_VALUES, _AS_LINE)
 
 
 def hide_distinctive_values(text: str) -> str:
@@ -224,11 +269,12 @@ def hide_distinctive_values(text: str) -> str:
     return _replace_between(_hide_searched_values(text), WHOLE_VALUES, _AS_WORD)
 
 
-def _replace_between(text: str, values: Collection[str], context: str) -> str:
+def _replace_between(text: str, values: Collection[str], *contexts: str) -> str:
     found = sorted((each for each in values if each in text), key=len, reverse=True)
-    if not found:
-        return text
-    return re.sub(context.format("|".join(map(re.escape, found))), REDACTED, text)
+    if found:
+        for context in contexts:
+            text = re.sub(context.format("|".join(map(re.escape, found))), rf"\1{REDACTED}", text)
+    return text
 
 
 def _hide_searched_values(text: str) -> str:

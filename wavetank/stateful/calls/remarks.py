@@ -14,7 +14,7 @@ from attrs import evolve
 
 from wavetank.core.interception.patches import Patches, calling_frame
 from wavetank.core.interception.thread_state import real_thread_id
-from wavetank.core.secrets.secret_texts import hidden_first_line
+from wavetank.core.secrets.program_output import hidden_first_line
 from wavetank.core.traces.places import format_seconds
 from wavetank.invariants.plurals import join_first
 from wavetank.model.interface import Action

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any, NoReturn
 
 from wavetank.core.errors import BadInput
 from wavetank.core.interrupts.ending import ending_on_interrupt
-from wavetank.core.secrets.secret_texts import hidden_first_line
+from wavetank.core.secrets.program_output import hidden_first_line
 from wavetank.core.traces.places import (
     RESTART_CALL,
     Injection,

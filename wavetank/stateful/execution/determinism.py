@@ -15,7 +15,8 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from hypothesis.errors import FailedHealthCheck
 
-from wavetank.core.secrets.secret_texts import hidden_first_line, hide_in_message
+from wavetank.core.secrets.program_output import hidden_first_line
+from wavetank.core.secrets.secret_texts import hide_in_message
 from wavetank.model.interface import Action
 from wavetank.stateful.calls.rule_log import RuleLog
 from wavetank.stateful.execution.scripts import MachineFailure, MachineScript, RuleInvocation

@@ -63,10 +63,13 @@ def _with_values(obj: Secret, read: Secret) -> Any:
     return with_origin_of(obj, evolve(obj, metadata=metadata, data=obj.data.update(read.data)))
 
 
-def hide_secret_values(writes: Iterable[Any], cluster: KubeConfig) -> None:
+def hide_secret_values(
+    writes: Iterable[Any], cluster: KubeConfig, others: Iterable[Any] = ()
+) -> None:
     """Keep the values in the JSON of Secrets, or of their patches, out of all output.
 
-    A value that is a name in the ``cluster`` is not searched for, as that would garble reports.
+    A value that is a name in the ``cluster``, or in the JSON of ``others`` among its objects, is
+    not searched for, as that would garble reports.
     """
     collector = _Collector()
     for each in writes:
@@ -74,7 +77,7 @@ def hide_secret_values(writes: Iterable[Any], cluster: KubeConfig) -> None:
     values = [(key, data) for key, data in collector.values if not _is_hidden(data)]
     if not values and not collector.annotations:
         return
-    known = _values_among_names(values, cluster)
+    known = _values_among_names(values, cluster, others)
     for _, data in values:
         known.hide_value(data)
     for text in collector.annotations:
@@ -87,10 +90,13 @@ def _is_hidden(data: bytes) -> bool:
     return is_searched and b64encode(data).decode() in WHOLE_VALUES
 
 
-def _values_among_names(values: Sequence[tuple[str, bytes]], cluster: KubeConfig) -> SecretValues:
+def _values_among_names(
+    values: Sequence[tuple[str, bytes]], cluster: KubeConfig, others: Iterable[Any]
+) -> SecretValues:
     """Read each value beside a copy of it, which has it replaced wherever else it is written."""
     objects = (*cluster.nodes, *cluster.objects, *cluster.edits)
     documents = [encode_object(_without_values(each)) for each in objects]
+    documents += others
     for key, data in values:
         documents.append({"kind": Secret.kind, "data": {key: b64encode(data).decode()}})
         documents.append({"data": {key: _text_or_base64(data)}})

@@ -12,8 +12,7 @@ from typing import NamedTuple
 from attrs import evolve
 
 from wavetank.core.output.brief import detail, with_brief
-from wavetank.core.secrets.passwords import replace_passwords
-from wavetank.core.secrets.secret_annotations import REDACTED
+from wavetank.core.secrets.program_output import hide_in_output
 from wavetank.core.secrets.secret_texts import hide_in_message
 from wavetank.core.traces.places import Injection, Interruption, When
 from wavetank.invariants.plurals import format_count
@@ -111,8 +110,7 @@ def _entry_of(remark: Remark) -> _Entry:
 
 def _safe_log_text(text: str) -> str:
     """Return one line, without passwords and without the addresses that differ in each process."""
-    text = replace_passwords(hide_in_message(text), lambda password: REDACTED)
-    text = " ".join(_ADDRESS.sub("", text).split())
+    text = " ".join(_ADDRESS.sub("", hide_in_output(text)).split())
     return _shorten_middle(text, MAX_LOG_TEXT_LENGTH)
 
 

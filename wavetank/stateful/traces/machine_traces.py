@@ -22,11 +22,12 @@ from wavetank.core.modules.imported_files import file_of_module
 from wavetank.core.output.brief import detail
 from wavetank.core.output.safe_text import escape_output
 from wavetank.core.runs.run import Run, sampled_digests
+from wavetank.core.secrets.program_output import hide_in_output
 from wavetank.core.secrets.secret_texts import hide_in_message
 from wavetank.core.traces.machines import INSTANCE_CLAIM_PREFIX, source_file
 from wavetank.core.traces.objects_read import Reads, code_name, recording_reads
 from wavetank.core.traces.record import describe_provenance, repeat_with_reads
-from wavetank.core.traces.secret_copies import without_secret_copies
+from wavetank.core.traces.secret_copies import register_passwords_of, without_secret_copies
 from wavetank.core.traces.trace import (
     CAUSE_TITLE,
     CIRCUMSTANCES_TITLE,
@@ -88,8 +89,10 @@ MAX_EVIDENCE_LINES = 4
 MAX_EVIDENCE_LENGTH = 200
 """Limits on the text taken from an exception. pytest's explanation of an assert can be huge."""
 
-_PYTEST_DETAILS = re.compile(r"^ *\+  +(where|and) .*|^  \? .*|\x1b\[[\d;]*m", re.MULTILINE)
-"""pytest's intermediate values, the markers under the lines of its diffs, and their colours."""
+_PYTEST_DETAILS = re.compile(r"^ *\+  +(where|and) .*|^  \? .*", re.MULTILINE)
+"""pytest's intermediate values, and the markers under the lines of its diffs."""
+
+_COLOUR = re.compile(r"\x1b\[[\d;]*m")
 
 _BARE_ASSERT = re.compile(
     r"^assert (?P<value>\(\)|\[\]|\{\}|set\(\)|False|None|0|'')$"
@@ -330,6 +333,7 @@ def repeat_failure_with_reads(failure: MachineFailure) -> tuple[Run[Any], Reads]
 
 def failure_evidence(failure: MachineFailure) -> tuple[str, ...]:
     """Return the failing line of the user's code, and the start of the exception's message."""
+    register_passwords_of(failure.run.config, failure.run.actions)  # a replayed trace lacks them
     error = original_error(failure.error)
     if isinstance(error, InvariantViolation):
         return error.evidence
@@ -341,7 +345,7 @@ def failure_evidence(failure: MachineFailure) -> tuple[str, ...]:
     file = entry.filename if entry else file_of_module(failure.machine.__module__)
     lines = [_format_frame(each) for each in frames if each.filename == file][-1:]
     message = str(error) if isinstance(error, AssertionError) else _format_exception(error)
-    message = _BARE_ASSERT.sub(_explain_bare_assert, message)
+    message = _BARE_ASSERT.sub(_explain_bare_assert, hide_in_output(_COLOUR.sub("", message)))
     lines += _first_lines(message, MAX_EVIDENCE_LINES - len(lines))
     lines = lines or [type(error).__name__]
     if failure.refusal:

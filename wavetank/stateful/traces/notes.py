@@ -10,7 +10,7 @@ from hypothesis import Verbosity, settings
 from hypothesis._settings import local_settings
 from hypothesis.reporting import with_reporter
 
-from wavetank.core.secrets.secret_texts import hide_in_message
+from wavetank.core.secrets.program_output import hide_in_output
 
 NOTES_TITLE = "Notes"
 
@@ -28,7 +28,7 @@ def recording_notes() -> Iterator[list[object]]:
 
 def format_notes(notes: list[object]) -> list[str]:
     """Return the last lines of the notes, without immediate repetitions."""
-    lines = [line for note, _ in groupby(notes) for line in hide_in_message(str(note)).splitlines()]
+    lines = [line for note, _ in groupby(notes) for line in hide_in_output(str(note)).splitlines()]
     if len(lines) > MAX_NOTE_LINES:
         return [f"(the last {MAX_NOTE_LINES} of {len(lines):,} lines)", *lines[-MAX_NOTE_LINES:]]
     return lines
