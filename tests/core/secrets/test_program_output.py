@@ -69,6 +69,7 @@ def test_an_ordinary_message_stays(text):
     "quote",
     [
         lambda text: repr(text.splitlines()),
+        lambda text: ascii(text.splitlines()),
         lambda text: repr(text.encode().split(b"\n")),
         lambda text: json.dumps(text.splitlines(keepends=True)),
         lambda text: "; ".join(text.splitlines()),

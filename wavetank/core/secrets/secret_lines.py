@@ -31,8 +31,9 @@ def lines_of(text: str) -> list[str]:
 
 
 def quoted_spellings(line: str) -> tuple[str, ...]:
-    """Return a line as it is, and as a string, bytes and JSON spell it between their quotes."""
-    return line, repr(line)[1:-1], repr(line.encode(errors="replace"))[2:-1], json.dumps(line)[1:-1]
+    """Return a line as it is, and as Python and JSON spell it between their quotes."""
+    literals = repr(line), ascii(line), json.dumps(line), repr(line.encode(errors="replace"))[1:]
+    return line, *(each[1:-1] for each in literals)
 
 
 def register_neighbours(lines: Iterable[str]) -> None:
