@@ -39,7 +39,7 @@ def is_simulation_test(item: pytest.Item) -> bool:
 
 
 def uses_wavetank(item: Any) -> bool:
-    """Return whether it is a wavetank test, which the guard keeps from real clusters."""
+    """Return whether it uses a simulation or a served cluster, replays a trace, or hunts."""
     if is_simulation_test(item) or "tank_cluster" in getattr(item, "fixturenames", ()):
         return True
     return type(item).__module__.startswith("wavetank.") or _names_machine(item)
