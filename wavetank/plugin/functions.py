@@ -61,7 +61,8 @@ class _SearchedItem:
             self._require_supported()
             check_options(self._test)
         except BadInput as error:
-            pytest.fail(f"{item.path.name}:{(item.location[1] or 0) + 1}: {error}", pytrace=False)
+            message = f"{item.path.name}:{(item.location[1] or 0) + 1}: {error}"
+            raise pytest.fail.Exception(message, pytrace=False) from None
         # Hypothesis's plugin would object to the fixtures of @given, and to @settings without it.
         item.obj = wraps(self._function, updated=())(lambda: None)
 

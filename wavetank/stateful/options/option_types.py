@@ -49,10 +49,11 @@ def check_option_type(machine: MachineClass, name: str, value: object, declared:
 def describe_option(machine: MachineClass, name: str) -> str:
     """Return an option's name for an error, after the line and the class that set it."""
     owner = next(each for each in machine.__mro__ if name in vars(each))
-    return f"{_location_prefix(owner, name)}{owner.__name__}: {name}"
+    return f"{location_prefix(owner, name)}{owner.__name__}: {name}"
 
 
-def _location_prefix(owner: type, name: str) -> str:
+def location_prefix(owner: type, name: str) -> str:
+    """Return where a class defines a member, as in ``test_web.py:12: ``, or "" if it is unknown."""
     if PLAIN_TEST_ATTRIBUTE in vars(owner):  # the option is an argument of ``tank_simulation``
         frame = users_frame()
         return f"{Path(frame.f_code.co_filename).name}:{frame.f_lineno}: "
