@@ -221,6 +221,7 @@ class Trace:
     - ``driver``, ``seed``: how the trace was found.
     - ``made_by``: the versions of wavetank and Python, and the extensions that the trace needs.
       A branch of the viewer also names what it has not checked (``branches``).
+      A machine's trace also counts its calls (``call_counts``).
     - ``manifests``: the paths of the manifests that the configuration came from, if any.
     - ``version``: the format, which determines how ``digests`` were computed.
     - ``loop``: the repeating steps of a livelock whose fair order differs from the model's rounds.

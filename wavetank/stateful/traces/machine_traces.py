@@ -23,6 +23,7 @@ from wavetank.core.output.brief import detail
 from wavetank.core.output.safe_text import escape_output
 from wavetank.core.runs.run import Run, sampled_digests
 from wavetank.core.secrets.secret_texts import hide_in_message
+from wavetank.core.traces.call_counts import call_counts
 from wavetank.core.traces.machines import INSTANCE_CLAIM_PREFIX, source_file
 from wavetank.core.traces.objects_read import Reads, code_name, recording_reads
 from wavetank.core.traces.record import describe_provenance, repeat_with_reads
@@ -247,7 +248,7 @@ def _build_trace(
         else run.recovery.verdict,
         digests=() if is_long else sampled_digests(run.model, run.config, actions),
         driver=FUNCTION_DRIVER if is_function else "Hypothesis machine",
-        made_by=describe_provenance(needed) | _claim_entry(failure),
+        made_by=describe_provenance(needed) | _claim_entry(failure) | call_counts(record),
         machine=record,
         objects_read=observed[1].names() if observed else (),
     )
