@@ -44,6 +44,11 @@ def override_feature_gates(text: str) -> Iterator[None]:
         yield
 
 
+def current_gate_settings() -> FrozenMap[str, bool]:
+    """Return the gates that the user has set for the manifests being read."""
+    return _settings.get()
+
+
 def current_disabled_gates() -> frozenset[str]:
     """Return the gates whose fields are errors in the manifests being read.
 

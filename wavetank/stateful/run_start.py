@@ -13,8 +13,11 @@ from typing import TYPE_CHECKING, Any
 from attrs import evolve, frozen
 from hypothesis.control import cleanup, current_build_context, currently_in_test_context
 
+from wavetank.core.defects.bank import defect_named, is_in_effect
+from wavetank.core.errors import BadInput
 from wavetank.core.variants.convergence import NotConverged
 from wavetank.engine.cpu_limit import check_cpu_limit
+from wavetank.invariants.feasibility.z3_checks import is_confirmation_wanted
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
 from wavetank.stateful.context.drawn_assumptions import draw_assumptions
 from wavetank.stateful.context.generated_starts import start_generator
@@ -40,6 +43,7 @@ from wavetank.stateful.options.machine_setup import (
     setup_in,
     with_builtin_invariants,
 )
+from wavetank.stateful.options.option_types import describe_option
 from wavetank.stateful.passes.statistics import count_run, count_user_code
 from wavetank.stateful.runtime.run_status import RunMode
 from wavetank.stateful.searches.timeline_client import varies_assumptions
@@ -73,10 +77,32 @@ def begin_execution(machine: ModelMachine[Any]) -> Execution[Any]:
 
 def _begin_plain_run(machine: ModelMachine[Any]) -> Execution[Any]:
     test = machine._wavetank_test
+    _require_options_in_effect(test)
     test.uses.is_watching = False
     test.cluster.set_up_without_search()
     script = MachineScript((), fair_time=test.wants_fair_time)
     return Execution(machine, for_search(test.setup()), RunMode.LIVE, script)
+
+
+def _require_options_in_effect(test: MachineTest) -> None:
+    """Raise ``BadInput`` for an option that changes the whole process, if nothing has applied it.
+
+    An instance cannot apply it: nothing ends its run, so the change would reach later tests.
+    """
+    options = test.options
+    if options.defect is not None and not is_in_effect(defect_named(options.defect)):
+        name = "defect"
+        other_way = f", or in `with put_back(defect_named({options.defect!r})):`"
+    elif options.confirm_with_z3 and not is_confirmation_wanted():
+        name = "confirm_with_z3"
+        other_way = ""
+    else:
+        return
+    machine = test.machine.__name__
+    raise BadInput(
+        f"{describe_option(test.machine, name)} has no effect in a direct call of {machine}(); "
+        f"create the instance with tank_simulation(machine={machine}){other_way}"
+    )
 
 
 # Replays.

@@ -49,6 +49,7 @@ from wavetank.stateful.clients.node_operations import (
 )
 from wavetank.stateful.execution.budgets import allow_extra_operation, with_parts_for_edits
 from wavetank.stateful.execution.execution import Execution
+from wavetank.stateful.options.reading import reading_as
 from wavetank.stateful.pass_warnings import leave_undecided
 from wavetank.stateful.user_code.user_source import is_result_used, users_frame
 
@@ -98,7 +99,8 @@ def send_manifests(
     invalid: list[UnreadInput] = []
     on_invalid = invalid.append if execution.kubectl.expects_rejection else None
     machine = type(execution.machine)
-    loaded = load_applied_manifests(manifest, crds, machine, secrets, on_invalid, call)
+    with reading_as(execution.options):  # no test has done that for a machine made directly
+        loaded = load_applied_manifests(manifest, crds, machine, secrets, on_invalid, call)
     manifests = tuple(as_sent(execution, each) for each in loaded)
     config = execution.plane.config
     objects = tuple(each.obj for each in manifests)
