@@ -13,9 +13,6 @@ from wavetank.stateful.uses import Use
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine
 
-ADDRESS_NAMES = ("api_url", "kubeconfig", "etcd_url")
-"""The attributes of a machine that give way to those of a mixin, even of a later one."""
-
 
 def read_address(machine: ModelMachine[Any], name: str) -> str:
     """Return the value of this attribute, and record that the test needs a server."""

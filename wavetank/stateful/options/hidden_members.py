@@ -15,7 +15,6 @@ from typing import TYPE_CHECKING, Any
 
 from wavetank.core.errors import BadInput
 from wavetank.stateful.claims.claims import Claim, claims_in
-from wavetank.stateful.libraries.addresses import ADDRESS_NAMES
 from wavetank.stateful.options.mistakes import is_rule_or_invariant, option_names
 from wavetank.stateful.options.option_types import location_prefix
 from wavetank.stateful.user_code.user_source import (
@@ -30,6 +29,9 @@ if TYPE_CHECKING:
 
 _HOOKS = ("__init__", "teardown")
 """The methods that each class may have, and passes on with ``super()``."""
+
+_ADDRESSES = ("api_url", "kubeconfig", "etcd_url")
+"""The machine's attributes that return those of a later mixin (``read_address``)."""
 
 
 def reject_hidden_members(machine: MachineClass) -> None:
@@ -92,7 +94,7 @@ def _is_lost(machine: MachineClass, mixin: type, name: str, hider: type) -> bool
         return name in option_names(machine) or is_rule_or_invariant(vars(hider)[name])
     if name == "__init__" and _has_only_defaults(mixin):
         return False
-    return name not in ADDRESS_NAMES and not _is_stub(member)
+    return name not in _ADDRESSES and not _is_stub(member)
 
 
 def _is_bookkeeping(name: str, member: object) -> bool:
