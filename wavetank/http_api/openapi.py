@@ -14,9 +14,11 @@ from typing import Any
 from wavetank.core.algorithms.relations import reachable
 from wavetank.http_api.discovery import collection_path
 from wavetank.http_api.negotiation import JSON_MEDIA_TYPE
+from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.api.kind import Kind
 from wavetank.model.api.schema.openapi import FieldSchema, struct_fields, struct_name_of
 from wavetank.model.api.schema.tables import RELEASE
+from wavetank.model.apiserver.patch import accepted_patch_types
 
 _SCALAR_SCHEMAS: dict[str, dict[str, Any]] = {
     "string": {"type": "string"},
@@ -90,67 +92,94 @@ def _referenced_structs(name: str) -> Iterable[str]:
     return (each for each in types if "/" in each)
 
 
-PATCH_MEDIA_TYPES = (
-    "application/json-patch+json",
-    "application/merge-patch+json",
-    "application/strategic-merge-patch+json",
-    "application/apply-patch+yaml",
-)
-_WRITE_PARAMETERS = [
-    {"name": name, "in": "query", "schema": {"type": "string"}}
-    for name in ("dryRun", "fieldManager", "fieldValidation")
-]
+_WRITE_PARAMETERS = ("dryRun", "fieldManager", "fieldValidation")
 
 
-def _openapi_paths(row: Kind) -> dict[str, Any]:
-    """Return a kind's paths with their write parameters, which is all that clients look for."""
+class _OpenApiV3:
+    """How OpenAPI 3.0 describes the parameters and the body of a request."""
+
+    ref_prefix = "#/components/schemas/"
+
+    def parameter(self, name: str, location: str) -> dict[str, Any]:
+        return {"name": name, "in": location, "schema": {"type": "string"}}
+
+    def with_body(
+        self, operation: dict[str, Any], schema: dict[str, Any], media_types: Iterable[str]
+    ) -> dict[str, Any]:
+        content = {each: {"schema": schema} for each in media_types}
+        return {**operation, "requestBody": {"content": content, "required": True}}
+
+
+class _OpenApiV2:
+    """How OpenAPI 2.0 describes the parameters and the body of a request."""
+
+    ref_prefix = "#/definitions/"
+
+    def parameter(self, name: str, location: str) -> dict[str, Any]:
+        return {"name": name, "in": location, "type": "string"}
+
+    def with_body(
+        self, operation: dict[str, Any], schema: dict[str, Any], media_types: Iterable[str]
+    ) -> dict[str, Any]:
+        body = {"name": "body", "in": "body", "required": True, "schema": schema}
+        parameters = [body, *operation["parameters"]]
+        return {**operation, "consumes": list(media_types), "parameters": parameters}
+
+
+def _openapi_paths(row: Kind, dialect: _OpenApiV2 | _OpenApiV3) -> dict[str, Any]:
+    """Return a kind's paths with their write parameters and the media types of their bodies."""
     collection = collection_path(row, "{namespace}")
     kind = {"group": row.group, "version": row.version, "kind": row.kind}
-    responses = {"200": {"description": "OK"}}
-    schema = {"$ref": f"#/components/schemas/{_definition_name(_schema_name(row))}"}
+    schema = {"$ref": dialect.ref_prefix + _kind_definition_name(row)}
 
-    def verb(action: str, *media_types: str) -> dict[str, Any]:
-        extensions = {"x-kubernetes-action": action, "x-kubernetes-group-version-kind": kind}
-        content = {each: {"schema": schema if action != "patch" else {}} for each in media_types}
-        body = {"requestBody": {"content": content, "required": True}} if content else {}
-        return {**extensions, "parameters": _WRITE_PARAMETERS, **body, "responses": responses}
+    def operation(action: str) -> dict[str, Any]:
+        return {
+            "x-kubernetes-action": action,
+            "x-kubernetes-group-version-kind": kind,
+            "parameters": [dialect.parameter(name, "query") for name in _WRITE_PARAMETERS],
+            "responses": {"200": {"description": "OK"}},
+        }
 
     def parameters(*names: str) -> dict[str, Any]:
-        common = {"in": "path", "required": True, "schema": {"type": "string"}}
-        return {"parameters": [{"name": name, **common} for name in names]} if names else {}
+        required = [{**dialect.parameter(name, "path"), "required": True} for name in names]
+        return {"parameters": required} if required else {}
 
+    # kubectl apply sends a strategic merge patch if the document lists that type.
+    patch_types = accepted_patch_types(is_custom=row.cls is CustomResource)
     scope_parameters = ("namespace",) if row.namespaced else ()
     return {
         collection: {
             **parameters(*scope_parameters),
-            "get": verb("list"),
-            "post": verb("post", JSON_MEDIA_TYPE),
+            "get": operation("list"),
+            "post": dialect.with_body(operation("post"), schema, [JSON_MEDIA_TYPE]),
         },
         f"{collection}/{{name}}": {
             **parameters(*scope_parameters, "name"),
-            "get": verb("get"),
-            "put": verb("put", JSON_MEDIA_TYPE),
-            "patch": verb("patch", *PATCH_MEDIA_TYPES),
-            "delete": verb("delete"),
+            "get": operation("get"),
+            "put": dialect.with_body(operation("put"), schema, [JSON_MEDIA_TYPE]),
+            "patch": dialect.with_body(operation("patch"), {}, patch_types),
+            "delete": operation("delete"),
         },
     }
 
 
-def _schema_name(row: Kind) -> str:
-    """Return the name of a kind's schema."""
-    return _builtin_struct_name(row) or f"{row.group}/{row.version}/{row.kind}"
+def _kind_definition_name(row: Kind) -> str:
+    """Return the published name of a kind's schema. A custom kind's is ``com.example.v1.Note``."""
+    if struct := _builtin_struct_name(row):
+        return _definition_name(struct)
+    return ".".join([*reversed(row.group.split(".")), row.version, row.kind])
 
 
 def _kind_schemas(rows: Iterable[Kind], ref_prefix: str) -> dict[str, Any]:
     """Return the schemas for these kinds, each tagged with its group, version and kind."""
-    names = {row: _builtin_struct_name(row) for row in rows}
-    schemas = _collect_schemas(("meta/v1/ObjectMeta", *filter(None, names.values())), ref_prefix)
-    for row, name in names.items():
-        if name is None:
-            name = _schema_name(row)
-            schemas[_definition_name(name)] = _custom_resource_schema(row, ref_prefix)
+    structs = {row: _builtin_struct_name(row) for row in rows}
+    schemas = _collect_schemas(("meta/v1/ObjectMeta", *filter(None, structs.values())), ref_prefix)
+    for row, struct in structs.items():
+        name = _kind_definition_name(row)
+        if struct is None:
+            schemas[name] = _custom_resource_schema(row, ref_prefix)
         gvk = {"group": row.group, "version": row.version, "kind": row.kind}
-        schemas[_definition_name(name)]["x-kubernetes-group-version-kind"] = [gvk]
+        schemas[name]["x-kubernetes-group-version-kind"] = [gvk]
     return schemas
 
 
@@ -189,8 +218,9 @@ def build_v3_document(rows: tuple[Kind, ...], place: str) -> dict[str, Any] | No
     kinds = [row for row in rows if _group_version_path(row) == place]
     if not kinds:
         return None
-    paths = {path: verbs for row in kinds for path, verbs in _openapi_paths(row).items()}
-    schemas = _kind_schemas(kinds, "#/components/schemas/")
+    dialect = _OpenApiV3()
+    paths = {path: verbs for row in kinds for path, verbs in _openapi_paths(row, dialect).items()}
+    schemas = _kind_schemas(kinds, dialect.ref_prefix)
     return {
         "openapi": "3.0.0",
         "info": _OPENAPI_INFO,
@@ -202,8 +232,9 @@ def build_v3_document(rows: tuple[Kind, ...], place: str) -> dict[str, Any] | No
 @lru_cache(maxsize=4)
 def build_v2_document(rows: tuple[Kind, ...]) -> dict[str, Any]:
     """Return the ``/openapi/v2`` document as JSON."""
-    paths = {path: verbs for row in rows for path, verbs in _openapi_paths(row).items()}
-    definitions = _kind_schemas(rows, "#/definitions/")
+    dialect = _OpenApiV2()
+    paths = {path: verbs for row in rows for path, verbs in _openapi_paths(row, dialect).items()}
+    definitions = _kind_schemas(rows, dialect.ref_prefix)
     return {"swagger": "2.0", "info": _OPENAPI_INFO, "paths": paths, "definitions": definitions}
 
 

@@ -261,3 +261,41 @@ def custom_resources(cluster: Cluster) -> None:
     head, row = kubectl(cluster, "get web home").splitlines()
     assert head.split() == ["NAME", "REPLICAS", "AGE"]
     assert row.split()[:2] == ["home", "2"]
+
+
+ZONE_DEFINITION = """
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: zones.dns.example.com}
+spec:
+  group: dns.example.com
+  scope: Cluster
+  names: {plural: zones, kind: Zone}
+  versions:
+  - name: v1beta1
+    served: true
+    storage: false
+    schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}
+  - name: v1
+    served: true
+    storage: true
+    schema:
+      openAPIV3Schema:
+        type: object
+        properties:
+          spec:
+            type: object
+            properties: {ttl: {type: integer}, hosts: {type: array, items: {type: string}}}
+"""
+ZONE = "{apiVersion: dns.example.com/%s, kind: Zone, metadata: {name: shop}, spec: %s}"
+
+
+@client_operation("kubectl", "apply and diff of custom resources")
+def changed_custom_resources(cluster: Cluster) -> None:
+    kubectl(cluster, "apply -f -", given=ZONE_DEFINITION)
+    kubectl(cluster, "apply -f -", given=ZONE % ("v1", "{ttl: 60, hosts: [a, b]}"))
+    shortened = ZONE % ("v1", "{hosts: [b]}")
+    assert "-  ttl: 60" in kubectl(cluster, "diff -f -", given=shortened, code=1)
+    assert kubectl(cluster, "apply -f - -o jsonpath={.spec}", given=shortened) == '{"hosts":["b"]}'
+    earlier = ZONE % ("v1beta1", "{ttl: 5}")
+    assert kubectl(cluster, "apply -f - -o jsonpath={.spec}", given=earlier) == '{"ttl":5}'
