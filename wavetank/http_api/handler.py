@@ -22,6 +22,7 @@ from wavetank.http_api import discovery, openapi
 from wavetank.http_api.access import compute_review_status, effective_user, stored_rbac_policy
 from wavetank.http_api.cells import Column
 from wavetank.http_api.columns import columns_of
+from wavetank.http_api.health import HEALTH_PATHS, check_health, is_health_path
 from wavetank.http_api.negotiation import (
     AGGREGATED_DISCOVERY_KIND,
     JSON_MEDIA_TYPE,
@@ -51,7 +52,6 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.identity_cache import IdentityKey, memoize_recent_calls
 
 METHODS = ("GET", "HEAD", "POST", "PUT", "PATCH", "DELETE")
-HEALTH_PATHS = ("/healthz", "/livez", "/readyz")
 UNSUPPORTED_SUBRESOURCES = {
     "exec": "simulated containers cannot run commands",
     "attach": "simulated containers cannot run commands",
@@ -211,6 +211,9 @@ def handle_request(
             for each in (access, access._replace(verb="create")) if is_stream else (access,):
                 if forbidden := check_authorization(stored_rbac_policy(session.plane), user, each):
                     return from_model_response(forbidden)
+    if is_health_path(path):  # always text, whatever the client accepts
+        code, text = check_health(session.plane, path, query)
+        return ServerResponse(code, text.encode(), "text/plain; charset=utf-8")
     accept = request.headers.get("accept", "")
     form = negotiate_format(accept)
     if path == "/openapi/v2" and openapi.PROTOBUF_V2_MEDIA_TYPE in accept.replace("@", "."):
@@ -219,8 +222,6 @@ def handle_request(
         return error_response(
             406, f"only the following media types are accepted: {JSON_MEDIA_TYPE}"
         )
-    if path in HEALTH_PATHS or path.startswith(tuple(f"{each}/" for each in HEALTH_PATHS)):
-        return ServerResponse(200, b"ok", "text/plain; charset=utf-8")
     parts = [unquote(part) for part in path.split("/") if part]
     if not _is_resource_path(parts):
         return _serve_discovery_document(session, request, parts, form)

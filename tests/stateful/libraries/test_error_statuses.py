@@ -255,3 +255,24 @@ def test_so_does_one_that_crashes_while_it_waits_for_etcd():
         return self.concurrently(write, crash)[0]
 
     assert once(go, WithControlPlane) >= 2
+
+
+def test_the_health_checks_of_etcd_fail_without_a_quorum():
+    class WithControlPlane(Kube):
+        config = None
+        control_plane = ControlPlaneConfig(hosts=3)
+        faults = {}
+
+    def go(self):
+        before = self.send("GET", "/readyz?verbose")
+        self.hosts.shut_down("cp2")
+        self.hosts.shut_down("cp3")
+        paths = "/readyz", "/livez?exclude=etcd", "/livez/etcd"
+        return before, *(self.send("GET", each) for each in paths)
+
+    before, after, excluded, single = once(go, WithControlPlane)
+    assert before[0] == 200 and before[1].endswith("readyz check passed\n")
+    assert after[0] == 500 and after[1].endswith("readyz check failed\n")
+    assert "[-]etcd-readiness failed: reason withheld\n" in after[1]
+    assert excluded == (200, "ok")
+    assert single[0] == 500 and single[1].startswith("internal server error: error getting data")
