@@ -46,6 +46,7 @@ from wavetank.invariants.invariant import Kind
 from wavetank.invariants.plurals import format_count
 from wavetank.plugin.collected import find_test
 from wavetank.plugin.project import failed_imports, import_in_stages
+from wavetank.plugin.raised_invariants import describe_raised_invariant
 from wavetank.plugin.real import format_real_confirmation
 from wavetank.plugin.settings import is_brief
 from wavetank.plugin.trace_origins import expects_failure
@@ -228,6 +229,7 @@ class TraceItem(_Item):
             pytest.skip(outcome.why)
         if defect is None:
             try:
+                self._reject_raised_invariant(outcome.error)
                 _assert_counterexample_fixed(self.path, trace, outcome, self.config, test_file)
             except UnexpectedResult as report:  # --pdb gets the frames of the failed check
                 raise report.with_traceback(getattr(outcome.error, "__traceback__", None)) from None
@@ -239,6 +241,13 @@ class TraceItem(_Item):
             self.warn(
                 TraceDrift("\n".join((f"{self.path.name}:", *describe_drift(trace, outcome))))
             )
+
+    def _reject_raised_invariant(self, error: BaseException | None) -> None:
+        """Fail with the short error if the replay has ended in an invariant's exception."""
+        if error is None or isinstance(error, AssertionError):
+            return
+        if text := describe_raised_invariant(self.nodeid, error):
+            raise UnexpectedResult(text)
 
     def reportinfo(self) -> tuple[Path, int, str]:
         """Return the trace file and a description of the test."""

@@ -23,6 +23,7 @@ from wavetank.invariants.invariant import InvariantViolation, Level
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.validation import InvalidInvariantError
 from wavetank.plugin.items import format_with_headline, report_deviation_impact, save_counterexample
+from wavetank.plugin.raised_invariants import describe_raised_invariant
 from wavetank.plugin.real import format_real_confirmation
 from wavetank.plugin.settings import is_brief
 from wavetank.plugin.tank_fixture import is_searched
@@ -62,12 +63,26 @@ def report_violations(item: pytest.Item, error: BaseException, report: Any) -> N
     if isinstance(cause, InvalidInvariantError):
         text = str(cause)
     is_crash = is_plain and bool(counterexamples) and not _is_failed_check(error)
+    if raised := _describe_raised_invariants(item, error):
+        text = "\n\n".join([*raised, *counterexamples])
+        is_crash = False
     if text and (is_crash or item.config.get_verbosity() >= 2):
         report.sections.insert(0, ("counterexample", text))
     elif counterexamples and is_brief(item.config):
         report.longrepr = text
     elif text:
         report.longrepr = f"{text}\n(-vv shows the Python traceback)"
+
+
+def _describe_raised_invariants(item: pytest.Item, error: BaseException) -> list[str]:
+    """Return a short error for each invariant that has raised, including in exception groups."""
+    if isinstance(error, BaseExceptionGroup):
+        return [e for inner in error.exceptions for e in _describe_raised_invariants(item, inner)]
+    cause = error.__cause__ if isinstance(error, InvariantRaised) else None
+    if cause is None or isinstance(cause, InvalidInvariantError):
+        return []
+    text = describe_raised_invariant(item.nodeid, cause)
+    return [text] if text else []
 
 
 def _is_internal(item: pytest.Item, error: BaseException) -> bool:

@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any
 
 from attrs import asdict, evolve, field, frozen
 
+from wavetank.core.errors import InvariantRaised
 from wavetank.core.extensions import invariants_for, loaded_extensions
 from wavetank.core.models import has_user_extensions, model_named
 from wavetank.core.runs.run import Run
@@ -133,11 +134,22 @@ class _ObservedRun(Run[ControlPlane]):
 
     It keeps processing a step after a violation, so that ghost variables miss nothing. ``cuts``
     holds a copy of the run for each small step that violated an invariant for the first time.
+
+    With ``on_error``, an invariant's exception goes there and into ``error``, and the run continues
+    unchecked: the monitors and ghost variables have missed that step.
     """
 
-    __slots__ = ("_violated", "cuts", "seen")
+    __slots__ = ("_on_error", "_violated", "cuts", "error", "seen")
 
-    def __init__(self, model: Model[ControlPlane], config: Any, checker: Checker[Any]) -> None:
+    def __init__(
+        self,
+        model: Model[ControlPlane],
+        config: Any,
+        checker: Checker[Any],
+        on_error: Callable[[InvariantRaised], None] | None,
+    ) -> None:
+        self.error: InvariantRaised | None = None
+        self._on_error = on_error
         self.seen: tuple[Observation, ...] = ()
         self.cuts: list[Run[ControlPlane]] = []
         self._violated: set[str] = set()
@@ -145,12 +157,26 @@ class _ObservedRun(Run[ControlPlane]):
 
     def _read(self, action: Action, transition: Transition[ControlPlane]) -> Any:
         self.seen = (*self.seen, *transition.observed)
-        if findings := super()._read(action, transition):
-            names = {each.invariant.name for each in findings}
-            if not names <= self._violated:
-                self._violated |= names
-                self.cuts.append(Run.resume(self))
+        if self.error is None:
+            self._check(action, transition)
+        if self.error is not None:
+            self.state = transition.state
+            self.observed = transition.observed
         return ()
+
+    def _check(self, action: Action, transition: Transition[ControlPlane]) -> None:
+        try:
+            findings = super()._read(action, transition)
+        except InvariantRaised as error:
+            if self._on_error is None:
+                raise
+            self.error = error
+            self._on_error(error)
+            return
+        names = {each.invariant.name for each in findings}
+        if not names <= self._violated:
+            self._violated |= names
+            self.cuts.append(Run.resume(self))
 
 
 @frozen
@@ -180,6 +206,9 @@ class Session:
     - ``loses_leader``: whether a replicated etcd loses its leader during the next request.
     - ``struck``, ``fault_client``: the faults so far and their only client, for the trace.
     - ``earlier``: if set, it takes the older actions over from ``run``.
+
+    An invariant's exception ends the step in which it occurs. With ``on_invariant_error``, it is
+    passed there instead, no later step is checked, and :meth:`raise_invariant_error` raises it.
     """
 
     MODEL = "served"
@@ -191,13 +220,14 @@ class Session:
         *,
         folder: Path | None = None,
         on_broken: Callable[[SessionViolation], None] = lambda broken: None,
+        on_invariant_error: Callable[[InvariantRaised], None] | None = None,
     ) -> None:
         model = model_named(self.MODEL)
         known = tuple(each for each in invariants_for(model) if each.kind is not Kind.SOMETIMES)
         checker = _checker_for(IdentityKey(model), IdentityKey(config), known)
         checked = set(checker.invariants)
         self.unchecked = tuple(each.name for each in known if each not in checked)
-        self.run = _ObservedRun(model, config, checker)
+        self.run = _ObservedRun(model, config, checker, on_invariant_error)
         self.broken: list[SessionViolation] = []
         self.seen: tuple[Observation, ...] = ()
         self._machines: FrozenMap[NodeName, Machine] = FrozenMap()
@@ -517,9 +547,15 @@ class Session:
 
         The recovery phase runs on a copy, so the session's state does not change.
         """
+        self.raise_invariant_error()
         recovery_run = Run.resume(self.run)
         if recovery_run.settle():
             self._report_new_violations(recovery_run)
+
+    def raise_invariant_error(self) -> None:
+        """Raise ``InvariantRaised`` if an invariant's exception has ended the checks."""
+        if self.run.error is not None:
+            raise self.run.error
 
     def _report_new_violations(self, run: Run[ControlPlane]) -> None:
         """Save and report each of a run's violations, once per invariant."""

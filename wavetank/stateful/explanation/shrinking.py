@@ -23,6 +23,7 @@ from wavetank.model.cluster.clock import PassTime
 from wavetank.model.evolve import evolve
 from wavetank.model.interface import Action
 from wavetank.search.assumptions.assumptions import Assumptions
+from wavetank.stateful.claims.own_invariants import invariant_that_raised
 from wavetank.stateful.context.drawn_assumptions import plainest
 from wavetank.stateful.context.generated_starts import start_generator
 from wavetank.stateful.execution.determinism import unconfirmed
@@ -73,6 +74,8 @@ class _Shrinker:
         self._found = found
         findings = found.run.findings[:1] if found.is_built_in else ()
         violated = [each.invariant for each in findings]
+        if raised := invariant_that_raised(found.error, found.run.checker.invariants):
+            violated.append(raised)
         self._session = SharedSteps(Checker.of(found.run.model, violated))
         self._has_met_internal_error = False
         self._tried_injections: set[tuple[tuple[Injection, ...], ...]] = set()

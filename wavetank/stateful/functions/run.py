@@ -170,7 +170,8 @@ class FunctionRun:
             raise error from error.__cause__
 
     def _has_declared_invariants(self) -> bool:
-        return any(map(is_user_declared, self._execution.run.checker.invariants))
+        """Ask the test's checker: shrinking checks fewer, but must repeat the same calls."""
+        return any(map(is_user_declared, self._execution.setup.start.checker.invariants))
 
     def _tear_down(self) -> None:
         """The ``finally`` blocks of killed code must still find the fixtures' mocks in place."""
