@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from wavetank.core.errors import InvariantRaised
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.model.cluster.clients import Call
 from wavetank.model.cluster.process_actions import CatchUp
@@ -54,3 +55,17 @@ def test_new_violation_in_a_later_small_step_of_the_same_action(session):
     session.act(CatchUp("scheduler"))
     assert reported_violations(session) == [("no_pods", ("web",)), ("no_bound_pods", ("web",))]
     assert session.broken[1].trace.actions[-1] == CatchUp("scheduler")
+
+
+def test_an_invariants_exception_lets_the_session_go_on_and_is_raised_at_its_end(monkeypatch):
+    invariants = (forbidden_pods_invariant("has_team", lambda pod: pod.metadata.labels["team"]),)
+    monkeypatch.setattr("wavetank.programs.serve.session.invariants_for", lambda model: invariants)
+    errors = []
+    session = Session(empty_cluster_config(), on_invariant_error=errors.append)
+    create_pod(session, "web")
+    create_pod(session, "db")
+    session.settle()
+    assert [bool(pod.spec.node_name) for pod in session.plane.objects("Pod")] == [True, True]
+    with pytest.raises(InvariantRaised, match="KeyError") as caught:
+        session.rest()
+    assert errors == [caught.value]

@@ -157,14 +157,6 @@ class _ObservedRun(Run[ControlPlane]):
 
     def _read(self, action: Action, transition: Transition[ControlPlane]) -> Any:
         self.seen = (*self.seen, *transition.observed)
-        if self.error is None:
-            self._check(action, transition)
-        if self.error is not None:
-            self.state = transition.state
-            self.observed = transition.observed
-        return ()
-
-    def _check(self, action: Action, transition: Transition[ControlPlane]) -> None:
         try:
             findings = super()._read(action, transition)
         except InvariantRaised as error:
@@ -172,11 +164,13 @@ class _ObservedRun(Run[ControlPlane]):
                 raise
             self.error = error
             self._on_error(error)
-            return
+            self.narrow(Checker.of(self.model, ()))
+            findings = super()._read(action, transition)
         names = {each.invariant.name for each in findings}
         if not names <= self._violated:
             self._violated |= names
             self.cuts.append(Run.resume(self))
+        return ()
 
 
 @frozen
