@@ -15,7 +15,7 @@ from wavetank.core.modules.imported_files import is_known_library
 from wavetank.core.output.safe_text import escape_output
 from wavetank.core.platforms import relative_path
 from wavetank.core.runs.step_failures import describe_error
-from wavetank.core.secrets.secret_texts import hidden_first_line
+from wavetank.core.secrets.program_output import hidden_first_line
 from wavetank.invariants.invariant import Invariant, declared_invariants, invariant_in_traceback
 
 MAX_ERROR_LENGTH = 500
