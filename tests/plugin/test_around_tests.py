@@ -32,7 +32,7 @@ def quietly(name, url=None):
 """
 
 START = """
-import asyncio, atexit, gc, os, subprocess, sys, threading, unittest
+import asyncio, atexit, gc, os, subprocess, sys, threading, weakref
 from concurrent.futures import ThreadPoolExecutor
 import pytest
 import shop
@@ -193,6 +193,7 @@ class Lock:
     def __del__(self):
         shop.quietly("leak")
 
+@pytest.mark.xfail(raises=KeyError)
 def test_served(tank_cluster):
     gc.disable()
     thread = threading.Thread(target=later)
@@ -202,6 +203,9 @@ def test_served(tank_cluster):
     WORK.append(lambda: LOOP.run_until_complete(waiting))
     lock = Lock()
     lock.cycle = lock
+    child = [sys.executable, "-c", "import shop; shop.delete('leak')"]
+    weakref.finalize(lock, subprocess.run, child)
+    raise KeyError
 
 def test_ordinary():
     IS_LATER.set()
@@ -218,7 +222,7 @@ def test_ordinary():
 def test_what_outlives_a_test_stays_refused_during_an_ordinary_one(cluster, session):
     done = session(SURVIVORS)
     assert cluster.requests == ["job", "thread"]
-    assert done.returncode == 1 and "2 passed" in done.stdout
+    assert done.returncode == 1 and "1 passed, 1 xfailed" in done.stdout
     assert "a thread of test_it.py::test_served connects to" in done.stderr
 
 
@@ -286,6 +290,63 @@ shop.quietly("leak")
     assert "codes 0 0" in done.stdout and done.returncode == 1
 
 
+def test_a_packages_own_set_up_and_teardown_are_refused(cluster, python, tmp_path):
+    (tmp_path / "suite").mkdir()
+    (tmp_path / "suite/__init__.py").write_text(
+        "import shop\ndef setup_module(): shop.quietly('leak')\nteardown_module = setup_module"
+    )
+    (tmp_path / "suite/test_it.py").write_text(f"def test_first(): pass\n{SIMULATED}")
+    done = python("-m", "pytest", "-q")
+    assert done.returncode == 1 and "3 passed" in done.stdout and not cluster.requests
+
+
+OTHER_TESTS = """
+@pytest.fixture(scope="module")
+def anyio_backend():
+    return "asyncio"
+
+@pytest.fixture(scope="module")
+async def shared():
+    subprocess.run(["sh", "-c", 'echo "rewritten" > "$KUBECONFIG"'], check=True)
+    yield
+
+@pytest.mark.anyio
+async def test_simulated(tank_simulation, shared):
+    assert shop.server()
+
+@pytest.mark.anyio
+async def test_in_the_same_task(shared):
+    shop.delete("task")
+
+@pytest.fixture
+def live():
+    yield
+    shop.delete("teardown")
+
+def test_interrupted(live):
+    raise KeyboardInterrupt
+"""
+
+
+def test_ordinary_tests_keep_the_cluster_in_a_shared_task_and_after_an_interrupt(cluster, session):
+    done = session(OTHER_TESTS)
+    assert cluster.requests == ["task", "teardown"]
+    assert "2 passed" in done.stdout and REFUSED not in done.stderr
+
+
+def test_an_inner_session_leaves_the_outer_ones_tests_their_cluster(cluster, session):
+    source = f"""
+def test_inner(pytester):
+    pytester.makepyfile({SIMULATED!r})
+    pytester.runpytest_inprocess().assert_outcomes(passed=2)
+
+def test_later():
+    shop.delete("later")
+"""
+    assert session(source, "-p", "pytester").returncode == 0
+    assert cluster.requests == ["later"]
+
+
 DELIBERATE = """
 POOL = ThreadPoolExecutor(1)
 CHILD = [sys.executable, "-c", "import shop; shop.delete('child')"]
@@ -298,7 +359,13 @@ def dump():
         yield shop.server()
         shop.delete("teardown")
 
-def test_block(tank_cluster, dump):
+@pytest.fixture
+def own():
+    with allow_real_cluster():
+        yield
+        shop.delete("own")
+
+def test_block(tank_cluster, dump, own):
     with allow_real_cluster():
         shop.delete("test")
     assert shop.server() == tank_cluster.url
@@ -316,7 +383,7 @@ atexit.register(allow_real_cluster()(shop.delete), "exit")
 
 def test_a_block_uses_the_cluster_on_purpose_but_no_test_inherits_that(cluster, session):
     done = session(DELIBERATE)
-    assert cluster.requests == ["job", "child", "test", "teardown", "exit"]
+    assert cluster.requests == ["job", "child", "test", "own", "teardown", "exit"]
     assert "2 failed, 1 passed" in done.stdout and REFUSED not in done.stderr
     assert "a search would repeat the requests of allow_real_cluster" in done.stdout
     assert "FAILED test_it.py::test_after_the_yield" in done.stdout
@@ -329,6 +396,7 @@ from os import system
 DELETE = [os.environ["PROGRAM"], "delete", "--raw", "/leak"]
 SCRIPT = 'cat ~/.gitconfig && test ! -e ~/.kube/config && KUBECONFIG="$HOME/.kube/""config" "$@"'
 atexit.register(subprocess.run, DELETE)
+atexit.register(system, " ".join(DELETE))
 
 @pytest.fixture(scope="module")
 def cleans_up(request):
@@ -353,7 +421,7 @@ def test_no_child_of_clean_up_code_reaches_the_cluster(cluster, session, tmp_pat
     done = session(CHILDREN, "-s")
     assert set(cluster.requests) - {"version"} == {"ordinary"}  # a wrapper of kubectl asks for that
     assert done.returncode == 1 and "the user's settings" in done.stdout
-    assert done.stderr.count("Error from server (Forbidden): wavetank:") == 4
+    assert done.stderr.count("Error from server (Forbidden): wavetank:") == 5
     assert (tmp_path / "home/.gitconfig").read_text() == "the user's settings"
 
 

@@ -10,8 +10,8 @@ import gc
 import os
 import sys
 from collections import defaultdict
-from collections.abc import Generator, Iterator, Mapping
-from contextlib import contextmanager
+from collections.abc import Collection, Generator, Iterator, Mapping
+from contextlib import AbstractContextManager, contextmanager
 from functools import partial
 from pathlib import Path
 from tempfile import gettempdir
@@ -24,18 +24,25 @@ from wavetank.plugin.item_kinds import CLUSTER_FIXTURES, uses_wavetank
 from wavetank.plugin.tank_fixture import is_searched
 
 if TYPE_CHECKING:
-    from wavetank.stateful.guard.origins import Origin
+    from wavetank.stateful.guard.permission import Permission
     from wavetank.stateful.guard.process_guard import ProcessGuard
 
 _REFUSALS_FILE = "wavetank_refusals"
 """The key for a file that each worker of pytest-xdist creates with its guard, and reports to."""
 
+_running_sessions: list[object] = []
+"""With ``pytester`` or ``pytest.main``, one session runs inside a test of another."""
+
+_known_guards: list[ProcessGuard] = []
+"""``pytester`` removes the modules of its session from ``sys.modules``, but the guard stays."""
+
 
 def _installed_guard() -> ProcessGuard | None:
     """Return the guard of this session, or of an earlier or outer one in the same process."""
-    module = sys.modules.get("wavetank.stateful.guard.process_guard")
-    guard: ProcessGuard | None = module and module.installed_process_guard()
-    return guard
+    module: Any = sys.modules.get("wavetank.stateful.guard.process_guard")
+    if module and (guard := module.installed_process_guard()):
+        _known_guards[:] = [guard]
+    return next(iter(_known_guards), None)
 
 
 class GuardAroundTests:
@@ -47,15 +54,18 @@ class GuardAroundTests:
         self._session: pytest.Session | None = None
         self._present: pytest.Item | None = None
         self._has_guard = False
+        self._has_served = False
+        """Whether a test has used ``tank_cluster`` since the last ordinary one."""
         self._fixtures: dict[pytest.Item, set[object]] = {}
         """Those that each wavetank test uses."""
         self._tests_in: defaultdict[object, list[pytest.Item]] = defaultdict(list)
         """The wavetank tests of each class, module, package and session."""
         self._file_of_workers: Path | None = None
-        self._outer_owner: str | None = None
+        self._outer_owner = ""
         if guard := _installed_guard():
             self._outer_owner = guard.owner
             guard.switch_to("")
+        _running_sessions.append(self)
         config.add_cleanup(self._finish)
 
     # The session.
@@ -79,13 +89,14 @@ class GuardAroundTests:
             self._note_test(item)
 
     @pytest.hookimpl(wrapper=True)
-    def pytest_runtestloop(self) -> Generator[None, object, object]:
+    def pytest_runtestloop(self, session: pytest.Session) -> Generator[None, object, object]:
         """Guard all that follows the last test, also in the controller of pytest-xdist."""
         try:
             return (yield)
         finally:
             if self._has_guard or (self._file_of_workers and self._file_of_workers.exists()):
-                self._guard().switch_to(None)
+                self._guard().leave_tests()
+                self._wrap_finalizers(session, kept=())  # an interrupt leaves some
 
     def _guard(self) -> ProcessGuard:
         from wavetank.stateful.guard.process_guard import guard_process
@@ -93,22 +104,27 @@ class GuardAroundTests:
         if self._has_guard and (guard := _installed_guard()):
             return guard
         self._has_guard = True
-        guard = guard_process(self._environment)
         if file := getattr(self._config, "workerinput", {}).get(_REFUSALS_FILE):
-            _append(Path(file), "")
-            guard.report_to(lambda text: _append(Path(file), f"{text}\n"))
-        return guard
+            Path(file).touch()
+            return guard_process(self._environment, partial(_append, Path(file)))
+        return guard_process(self._environment, _show)
 
     def _finish(self) -> None:
         """Fail the session if anything was refused, even if the code has caught the error."""
+        _running_sessions.remove(self)
         if (guard := _installed_guard()) is None:
             return
-        guard.switch_to(self._outer_owner)
+        if _running_sessions:
+            guard.switch_to(self._outer_owner)
+        else:
+            guard.leave_tests()
+        has_refused = self._has_guard and guard.report_refusals()
         if self._file_of_workers and self._file_of_workers.exists():
             if text := self._file_of_workers.read_text(encoding="utf-8").rstrip():
-                guard.add_refusal(text)
+                _show(text)
+                has_refused = True
             self._file_of_workers.unlink()
-        if self._has_guard and guard.report_refusals() and self._session is not None:
+        if has_refused and self._session is not None:
             self._session.exitstatus = self._session.exitstatus or pytest.ExitCode.TESTS_FAILED
 
     # Tests.
@@ -118,6 +134,9 @@ class GuardAroundTests:
         if item not in self._fixtures:
             self._fixtures[item] = private_api.used_fixtures(item)
             for node in item.listchain():
+                if isinstance(node, pytest.Package) and node not in self._tests_in:
+                    running = partial(self._running_node, node)  # its ``setup_module``
+                    vars(node)["setup"] = partial(private_api.call_inside, running, node.setup)
                 self._tests_in[node].append(item)
 
     @pytest.hookimpl(wrapper=True, tryfirst=True)
@@ -131,9 +150,10 @@ class GuardAroundTests:
         elif guard := _installed_guard():
             guard.switch_to("")
         result = yield
-        is_served = "tank_cluster" in getattr(item, "fixturenames", ())
-        if is_served and nextitem is not None and nextitem not in self._fixtures:
-            gc.collect()  # a ``__del__`` of its objects would run in the ordinary test
+        self._has_served |= "tank_cluster" in getattr(item, "fixturenames", ())
+        if self._has_served and nextitem is not None and nextitem not in self._fixtures:
+            self._has_served = False
+            _free_objects()
         return result
 
     def _begin(self, item: pytest.Item) -> None:
@@ -148,16 +168,20 @@ class GuardAroundTests:
         if item in self._fixtures:
             self._fixtures[item] |= private_api.used_fixtures(item)
         elif self._has_guard:
-            for node in private_api.ending_nodes(item, nextitem):
-                node.addfinalizer(partial(self._begin_end_of, node))
+            kept = (item, *(nextitem.listchain() if nextitem else ()))
+            self._wrap_finalizers(item.session, kept)
         return (yield)
 
-    def _begin_end_of(self, node: object) -> None:
-        """Guard the finalizers that belong to no fixture, such as a package's teardown."""
-        from wavetank.stateful.guard.origins import Origin, set_origin
+    def _wrap_finalizers(self, session: pytest.Session, kept: Collection[object]) -> None:
+        """Give an owner to the finalizers that belong to no fixture, as a package's teardown."""
+        for node, finalizers in private_api.finalizers_by_node(session).items():
+            if node not in kept:
+                running = partial(self._running_node, node)
+                finalizers[:] = [partial(private_api.call_inside, running, e) for e in finalizers]
 
+    def _running_node(self, node: object) -> AbstractContextManager[None]:
         tests = self._tests_in.get(node)
-        set_origin(Origin(f"the clean-up after {tests[0].nodeid}" if tests else ""))
+        return self._guard().running(f"code around {tests[0].nodeid}" if tests else "")
 
     # Fixtures.
 
@@ -177,8 +201,8 @@ class GuardAroundTests:
             self._begin(test)  # it has requested the fixture by name
         if test in self._fixtures:
             self._fixtures[test].add(fixturedef)
-        is_own = request.scope == "function"
-        if not self._has_guard or (is_own and (test not in self._fixtures or is_searched(test))):
+        is_ordinary_or_searched = test not in self._fixtures or is_searched(test)
+        if not self._has_guard or (request.scope == "function" and is_ordinary_or_searched):
             return (yield)
         running = partial(self._running_fixture, fixturedef, request.node, [])
         private_api.wrap_finalizers(fixturedef, running)
@@ -187,10 +211,10 @@ class GuardAroundTests:
 
     @contextmanager
     def _running_fixture(
-        self, fixture: pytest.FixtureDef[Any], node: object, permissions: list[Origin]
+        self, fixture: pytest.FixtureDef[Any], node: object, permissions: list[Permission]
     ) -> Iterator[None]:
         __tracebackhide__ = True
-        from wavetank.stateful.guard.origins import resuming
+        from wavetank.stateful.guard.permission import resuming
 
         users = (each for each in self._tests_in.get(node, ()) if fixture in self._fixtures[each])
         owner = next((f"a fixture of {each.nodeid}" for each in users), "")
@@ -198,6 +222,19 @@ class GuardAroundTests:
             yield
 
 
+def _free_objects() -> None:
+    """Run each ``__del__`` of a test now, and not in the ordinary test that follows."""
+    for name in ("last_exc", "last_type", "last_value", "last_traceback"):  # a failure's frames
+        vars(sys).pop(name, None)
+    gc.collect()
+
+
+def _show(text: str) -> None:
+    """Write after pytest's last line, when its terminal reporter has ended."""
+    sys.stdout.flush()
+    sys.stderr.write(f"{text}\n")
+
+
 def _append(file: Path, text: str) -> None:
     with file.open("a", encoding="utf-8") as stream:
-        stream.write(text)
+        stream.write(f"{text}\n")

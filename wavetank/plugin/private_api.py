@@ -153,21 +153,21 @@ def wrap_finalizers(
     """Run each finalizer that a fixture gets before its teardown in a block of ``around``."""
     add = fixture.addfinalizer
     add(partial(vars(fixture).pop, "addfinalizer", None))
-    vars(fixture)["addfinalizer"] = lambda finalizer: add(partial(_finalize, around, finalizer))
+    vars(fixture)["addfinalizer"] = lambda finalizer: add(partial(call_inside, around, finalizer))
 
 
-def _finalize(
-    around: Callable[[], AbstractContextManager[None]], finalizer: Callable[[], object]
+def call_inside(
+    around: Callable[[], AbstractContextManager[None]], function: Callable[[], object]
 ) -> None:
+    """Call a finalizer, or the set-up of a node, in a block of ``around``."""
     __tracebackhide__ = True
     with around():
-        finalizer()
+        function()
 
 
-def ending_nodes(item: pytest.Item, next_item: pytest.Item | None) -> list[Any]:
-    """Return the classes, modules, packages and the session that the teardown of a test ends."""
-    kept = [item, *(next_item.listchain() if next_item else ())]
-    return [each for each in item.session._setupstate.stack if each not in kept]
+def finalizers_by_node(session: pytest.Session) -> dict[object, list[Callable[[], object]]]:
+    """Return pytest's own lists, for the open test, class, module, packages and session."""
+    return {node: finalizers for node, (finalizers, _) in session._setupstate.stack.items()}
 
 
 @contextmanager

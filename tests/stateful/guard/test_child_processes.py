@@ -4,6 +4,7 @@ import multiprocessing
 import os
 import subprocess
 import sys
+import threading
 from concurrent.futures import (
     BrokenExecutor,
     InterpreterPoolExecutor,
@@ -178,6 +179,28 @@ def test_a_childs_home_has_everything_but_the_kube_folder(cluster, tmp_path):
             assert not (pool.submit(Path.home).result() / ".kube").exists()
         assert os.environ["HOME"] == str(tmp_path)
     assert (tmp_path / "notes").read_text() == "second\n"
+
+
+def test_what_a_child_creates_or_replaces_in_its_home_is_not_lost(cluster, tmp_path):
+    (tmp_path / "token").write_text("old")
+    script = "cd; mkdir .cache .kube; echo x > .cache/a; echo new > next; mv next token"
+    with guarding():
+        output_of(f"{script}; echo mine > .kube/config")
+        assert (tmp_path / "token").read_text() == "new\n"
+        assert output_of("cat ~/.cache/a") == ["x"] == (tmp_path / ".cache/a").read_text().split()
+    assert cluster.url in cluster.kubeconfig.read_text()
+
+
+def test_no_thread_of_the_guard_precedes_a_fork(monkeypatch):
+    def fork():
+        threads.append(threading.active_count())
+        return 1
+
+    threads = [threading.active_count()]
+    monkeypatch.setattr(os, "fork", fork)
+    with guarding():
+        os.fork()
+        assert threads == [threading.active_count() - 1] * 2
 
 
 def test_a_home_that_leads_to_no_real_cluster_stays(cluster, server, tmp_path):

@@ -4,19 +4,18 @@ from __future__ import annotations
 
 import os
 from collections.abc import Mapping
-from contextlib import suppress
-from functools import cache
 from pathlib import Path
 from typing import Any
 
 from wavetank.core.interception.host_names import normal_address
+from wavetank.stateful.guard.child_home import KUBE_FOLDER, without_kube_folder
 from wavetank.stateful.guard.default_cluster import (
     POD_VARIABLES,
     SERVER_VARIABLES,
     wavetanks_kubeconfig,
 )
 from wavetank.stateful.guard.guard import Guard
-from wavetank.stateful.guard.simulated_address import is_server_address, lasting_folder
+from wavetank.stateful.guard.simulated_address import is_server_address
 from wavetank.stateful.guard.user_clusters import (
     ClusterEntry,
     clusters_in,
@@ -27,8 +26,6 @@ from wavetank.stateful.guard.user_clusters import (
     parse_clusters,
     read_if_kubeconfig,
 )
-
-_KUBE_FOLDER = ".kube"
 
 
 def child_environment(given: Mapping[Any, Any], guard: Guard) -> dict[str, str]:
@@ -54,7 +51,7 @@ def child_environment(given: Mapping[Any, Any], guard: Guard) -> dict[str, str]:
     own_home = home_of(guard.environments[0])
     home = Path(environment.get("HOME") or own_home)
     if _must_hide_kube_folder(home, own_home):
-        environment["HOME"] = str(_without_kube_folder(home.absolute()))
+        environment["HOME"] = str(without_kube_folder(home.absolute()))
     return environment
 
 
@@ -65,24 +62,6 @@ def is_wavetanks(cluster: ClusterEntry) -> bool:
 
 def _must_hide_kube_folder(home: Path, own_home: Path) -> bool:
     """A test may have made a home of its own, with the kubeconfig of its cluster."""
-    if not os.path.lexists(home / _KUBE_FOLDER):
+    if not os.path.lexists(home / KUBE_FOLDER):
         return False
     return home == own_home or not all(map(is_wavetanks, clusters_in(files_in_home(home))))
-
-
-def _without_kube_folder(home: Path) -> Path:
-    """Return a folder with a link to each present entry of a home, except ``.kube``."""
-    mirror = _mirror_of(home, os.getpid())
-    names = {each.name for each in home.iterdir()} - {_KUBE_FOLDER}
-    for entry in mirror.iterdir():
-        if entry.is_symlink() and entry.readlink().parent == home and entry.name not in names:
-            entry.unlink(missing_ok=True)
-    for name in names:
-        with suppress(FileExistsError):
-            (mirror / name).symlink_to(home / name)
-    return mirror
-
-
-@cache
-def _mirror_of(_home: Path, _process: int) -> Path:
-    return lasting_folder()

@@ -10,18 +10,21 @@ import os
 import subprocess
 import sys
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import AbstractContextManager, nullcontext
+from contextlib import contextmanager, nullcontext
 from inspect import signature
 from multiprocessing import context
 from multiprocessing.process import BaseProcess
 from pathlib import Path
+from shlex import quote
 from types import FrameType
 from typing import Any
 
 from wavetank.core.interception.built_ins import BuiltInFunction, original_function
-from wavetank.core.interception.patches import Patches, calling_frame
-from wavetank.core.modules.frames import outer_frames, package_of
+from wavetank.core.interception.patches import Patches
+from wavetank.core.modules.frames import module_of, outer_frames, package_of
+from wavetank.stateful.calls.concurrency.finalizers import is_finalizing
 from wavetank.stateful.guard.child_environment import child_environment, is_wavetanks
+from wavetank.stateful.guard.child_home import move_new_entries_home
 from wavetank.stateful.guard.child_requests import ChildRequests
 from wavetank.stateful.guard.commands import Command
 from wavetank.stateful.guard.default_cluster import changed_variables
@@ -33,6 +36,8 @@ from wavetank.stateful.runtime.callers import is_called_by_wavetank, is_importin
 from wavetank.stateful.runtime.kubeconfig_errors import OTHER_CONFIGURATION
 
 _STARTS_WITH_ENVIRONMENT = ("execve", "posix_spawn", "posix_spawnp")
+
+_INTERCEPTION = "wavetank.core.interception."
 
 _SYSTEM = BuiltInFunction(original_function(sys.modules[os.name], "system"))
 
@@ -51,7 +56,7 @@ class ChildProcesses:
 
     def patch(self, patches: Patches) -> None:
         """Notice each start."""
-        patches.replace(subprocess.Popen, __init__=self._start_popen)
+        patches.replace(subprocess.Popen, __init__=self._start_popen, wait=self._wait)
         patches.replace(os, **dict.fromkeys(_STARTS_WITH_ENVIRONMENT, self._execute))
         patches.replace(os, execv=self._execute_here, fork=self._fork, forkpty=self._fork)
         patches.redirect(_SYSTEM, self._run_shell)
@@ -62,7 +67,7 @@ class ChildProcesses:
 
     def _start_popen(self, real: Callable[..., None], /, *arguments: Any, **options: Any) -> None:
         __tracebackhide__ = True
-        frames = outer_frames(calling_frame())
+        frames = outer_frames(_caller())
         caller = next((each for each in frames if package_of(each) != "subprocess"), None)
         if self._is_exempt(caller):
             return real(*arguments, **options)
@@ -70,37 +75,56 @@ class ChildProcesses:
         named = call.arguments
         if isinstance(named.get("args"), Iterator):
             named["args"] = list(named["args"])
-        named["env"] = self._prepare(caller, named.get("args"), named.get("env"), named.get("cwd"))
-        return real(*call.args, **call.kwargs)
+        with self._starting(caller, named.get("args"), named.get("env"), named.get("cwd")) as env:
+            named["env"] = env
+            return real(*call.args, **call.kwargs)
 
     def _execute(
         self, real: Callable[..., Any], /, path: Any, argv: Any, env: Any, **options: Any
     ) -> Any:
         __tracebackhide__ = True
-        caller = calling_frame()
-        environment = env if self._is_exempt(caller) else self._prepare(caller, argv, env)
-        return real(path, argv, environment, **options)
+        if self._is_exempt(caller := _caller()):
+            return real(path, argv, env, **options)
+        with self._starting(caller, argv, env) as environment:
+            return real(path, argv, environment, **options)
 
     def _execute_here(self, real: Callable[..., Any], path: Any, argv: Any, /) -> Any:
         __tracebackhide__ = True
-        with self._inheriting(calling_frame(), argv):
+        if self._is_exempt(caller := _caller()):
             return real(path, argv)
+        with self._starting(caller, argv) as environment:
+            return os.execve(path, argv, environment)
 
     def _run_shell(self, command: Any) -> Any:
         __tracebackhide__ = True
-        with self._inheriting(calling_frame(), command):
+        if self._is_exempt(caller := _caller()):
             return _SYSTEM.real(command)
+        with self._starting(caller, command) as environment:  # it must answer before the wait
+            command = _with_variables(os.fsdecode(command), environment)
+        status = _SYSTEM.real(command)
+        move_new_entries_home()
+        return status
 
     def _start_process(self, real: Callable[..., Any], process: BaseProcess, /) -> Any:
         __tracebackhide__ = True
-        with self._inheriting(calling_frame()):
+        if self._is_exempt(caller := _caller()):
+            return real(process)
+        with self._starting(caller) as environment, changed_variables(**_changes_for(environment)):
             return real(process)
 
     def _fork(self, real: Callable[..., Any], /) -> Any:
         __tracebackhide__ = True
-        if not self._is_exempt(caller := calling_frame()):
-            self._prepare(caller)
-        return real()
+        if self._is_exempt(caller := _caller()):
+            return real()
+        with self._starting(caller):
+            return real()
+
+    def _wait(self, real: Callable[..., Any], /, *arguments: Any, **options: Any) -> Any:
+        __tracebackhide__ = True
+        code = real(*arguments, **options)
+        if not self._guard.is_paused:
+            move_new_entries_home()
+        return code
 
     def _avoid_fork_server(self, real: Callable[..., Any], /, *arguments: Any) -> Any:
         """Spawn the process instead, since that server keeps its first environment for good."""
@@ -113,25 +137,22 @@ class ChildProcesses:
             self._guard.refuse(_NEW_INTERPRETER)
 
     def _is_exempt(self, caller: FrameType | None) -> bool:
-        return self._guard.is_paused or is_called_by_wavetank(caller)
+        """A finalizer can interrupt any frame, so the frames above it say nothing."""
+        if self._guard.is_paused:
+            return True
+        return caller is not None and is_called_by_wavetank(caller) and not is_finalizing(caller)
 
-    def _inheriting(self, caller: FrameType, command: Any = ()) -> AbstractContextManager[None]:
-        """Check a start that takes no variables, and set those of the child during the block."""
-        __tracebackhide__ = True
-        if self._is_exempt(caller):
-            return nullcontext()
-        return changed_variables(**dict.fromkeys(os.environ) | self._prepare(caller, command))
-
-    def _prepare(
+    @contextmanager
+    def _starting(
         self, caller: FrameType | None, command: Any = (), given: Any = None, folder: Any = None
-    ) -> dict[str, str]:
-        """Check the start of a process, and return its variables."""
+    ) -> Iterator[dict[str, str]]:
+        """Check the start of a process in the block, and yield its variables."""
         __tracebackhide__ = True
         environment = child_environment(os.environ if given is None else given, self._guard)
         self._check(caller, Command(command or ()), environment, os.fsdecode(folder or ""))
-        if caller is None or not is_importing(caller):  # a module only probes the platform
-            self._requests.listen()
-        return environment
+        is_probe = caller is not None and is_importing(caller)  # a module only probes the platform
+        with nullcontext() if is_probe else self._requests.listening():
+            yield environment
 
     def _check(
         self,
@@ -159,6 +180,29 @@ class ChildProcesses:
         if all(map(is_wavetanks, clusters)) and others:
             problem = f"a command names the context {others[0]}"
             guard.refuse(f"{problem}\n  {OTHER_CONFIGURATION}\n  {ON_PURPOSE}")
+
+
+def _caller() -> FrameType | None:
+    """In a replacement, return the frame that has called the function. ``atexit`` has none."""
+    frames = outer_frames(sys._getframe(1).f_back)
+    return next((e for e in frames if not module_of(e).startswith(_INTERCEPTION)), None)
+
+
+def _changes_for(environment: Mapping[str, str]) -> dict[str, str | None]:
+    """Return the variables in which a child differs from this process. None is a missing one."""
+    wanted = {name: environment.get(name) for name in (*os.environ, *environment)}
+    return {name: value for name, value in wanted.items() if value != os.environ.get(name)}
+
+
+def _with_variables(command: str, environment: Mapping[str, str]) -> str:
+    """Let a shell set its own variables, since other threads share those of this process."""
+    if os.name != "posix":
+        return command
+    changes = _changes_for(environment).items()
+    steps = (
+        f"unset {e}" if value is None else f"export {e}={quote(value)}" for e, value in changes
+    )
+    return "; ".join((*steps, command))
 
 
 def _kubeconfigs_of(command: Command, environment: Mapping[str, str], folder: str) -> list[Path]:

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import json
+import os
 import socket
-from contextlib import closing, suppress
+from collections.abc import Iterator
+from contextlib import closing, contextmanager, suppress
 from threading import Event, Thread
 from typing import Any
 
@@ -25,19 +27,35 @@ class ChildRequests:
         self._error = NotSimulated(guard.CHILD_REQUEST)
         self._listeners: list[tuple[Thread, Event]] = []
 
-    def listen(self) -> None:
-        """Answer the requests from now on. An error has the line of the latest call."""
+    @contextmanager
+    def listening(self) -> Iterator[None]:
+        """Accept requests during the block, which starts a process, and answer them from its end.
+
+        A fork in the block would warn of an earlier thread. An error has the latest block's line.
+        """
         self._error = self._guard.error_here(self._guard.CHILD_REQUEST)
-        if not self._listeners:
-            listener = listen_on_server_port()
-            listener.settimeout(_ACCEPT_SECONDS)
-            is_closed = Event()
-            thread = Thread(target=self._reject_requests, args=(listener, is_closed), daemon=True)
-            start_really(thread)
-            self._listeners.append((thread, is_closed))
+        if self._listeners:
+            yield
+            return
+        process = os.getpid()
+        listener = listen_on_server_port()
+        listener.settimeout(_ACCEPT_SECONDS)
+        try:
+            yield
+        finally:
+            if os.getpid() == process:
+                self._answer(listener)
+            else:
+                listener.close()
+
+    def _answer(self, listener: socket.SocketType) -> None:
+        is_closed = Event()
+        thread = Thread(target=self._reject_requests, args=(listener, is_closed), daemon=True)
+        start_really(thread)
+        self._listeners.append((thread, is_closed))
 
     def close(self) -> None:
-        """Stop listening, until the next call of :meth:`listen`."""
+        """Stop listening, until the next block of :meth:`listening`."""
         while self._listeners:
             thread, is_closed = self._listeners.pop()
             is_closed.set()

@@ -16,7 +16,7 @@ from typing import Any, NamedTuple
 
 from wavetank.core.interception.host_names import LOOPBACK
 from wavetank.core.interception.patches import Patches
-from wavetank.stateful.guard.simulated_address import kubeconfig_file
+from wavetank.stateful.guard.simulated_address import spare_kubeconfig_file
 from wavetank.stateful.guard.user_clusters import PROXY_VARIABLES, URL_VARIABLES, is_served
 from wavetank.stateful.runtime.kubeconfig_errors import HOME_KUBECONFIG
 
@@ -72,7 +72,7 @@ def wavetanks_kubeconfig() -> str:
     present = os.environ.get("KUBECONFIG", "")
     if is_served(present):
         return present
-    return _defaults[-1].kubeconfig if _defaults else kubeconfig_file()
+    return _defaults[-1].kubeconfig if _defaults else spare_kubeconfig_file()
 
 
 @contextmanager

@@ -19,7 +19,7 @@ from wavetank.stateful.calls.concurrency.runtime import STRAY_REQUEST
 from wavetank.stateful.calls.user_clock import present_execution
 from wavetank.stateful.guard.addresses import find_address
 from wavetank.stateful.guard.opened_kubeconfigs import opened_servers
-from wavetank.stateful.guard.origins import is_allowed
+from wavetank.stateful.guard.origins import present_origin
 from wavetank.stateful.guard.refusal_text import at_present_line
 from wavetank.stateful.guard.simulated_address import (
     OUTSIDE_PROCEDURE,
@@ -87,7 +87,7 @@ class Guard:
     @property
     def is_paused(self) -> bool:
         """Whether the caller may use a real cluster, so that nothing is checked."""
-        return is_allowed()
+        return present_origin().is_allowed
 
     def is_inherited(self, name: str, value: str) -> bool:
         """Return whether a variable has the user's value, and not one that the test has chosen."""

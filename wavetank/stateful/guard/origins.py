@@ -2,29 +2,27 @@
 
 from __future__ import annotations
 
+import sys
 import threading
-from collections.abc import Iterator
-from concurrent.futures.thread import _WorkItem
-from contextlib import contextmanager
+from concurrent.futures import thread as thread_pools
+from contextlib import suppress
 from contextvars import ContextVar
 from types import FrameType
 from weakref import WeakKeyDictionary
 
-from attrs import define
-
 from wavetank.core.interception.patches import Patches
 
 
-@define(eq=False)
 class Origin:
-    """A test, a fixture, or a block of ``allow_real_cluster``.
+    """A test or a fixture. ``owner`` names it in errors, and is "" unless it is wavetank's."""
 
-    - ``owner``: the wavetank test or its fixture, as an error names it. Other code has "".
-    - ``is_allowed``: the origin is such a block, and that is in force now.
-    """
+    def __init__(self, owner: str = "") -> None:
+        self.owner = owner
 
-    owner: str = ""
-    is_allowed: bool = False
+    @property
+    def is_allowed(self) -> bool:
+        """Whether its code may use a real cluster on purpose now."""
+        return False
 
 
 OTHER_CODE = Origin()
@@ -34,8 +32,6 @@ _of_context: ContextVar[Origin | None] = ContextVar("origin", default=None)
 
 _of_workers: WeakKeyDictionary[object, Origin] = WeakKeyDictionary()
 """The origin of each thread, and of each job of a ``ThreadPoolExecutor``."""
-
-_open_permissions: list[Origin] = []
 
 
 def present_origin() -> Origin:
@@ -48,42 +44,16 @@ def set_origin(origin: Origin) -> None:
     _of_context.set(origin)
 
 
-def is_allowed() -> bool:
-    """Return whether the caller is in a block of ``allow_real_cluster``, or works for one."""
-    return bool(_open_permissions) and present_origin().is_allowed
+def switch_origin(origin: Origin) -> None:
+    """Set the origin of pytest's own thread.
 
-
-@contextmanager
-def permitting() -> Iterator[None]:
-    """Give the block an origin that is allowed until the block ends."""
-    outer = present_origin()
-    permission = Origin(outer.owner, is_allowed=True)
-    _open_permissions.append(permission)
-    set_origin(permission)
-    try:
-        yield
-    finally:
-        permission.is_allowed = False
-        _open_permissions.remove(permission)
-        set_origin(outer)
-
-
-@contextmanager
-def resuming(held: list[Origin]) -> Iterator[None]:
-    """Run the set-up or a finalizer of a fixture, which may yield inside ``allow_real_cluster``.
-
-    ``held`` keeps such blocks between the parts. They are not in force while the tests run.
+    anyio runs all tests that share a wider asynchronous fixture in one task, which follows.
     """
-    others = [each for each in _open_permissions if each not in held]
-    for each in held:
-        each.is_allowed = each in _open_permissions
-        set_origin(each)
-    try:
-        yield
-    finally:
-        held[:] = [each for each in _open_permissions if each not in others]
-        for each in held:
-            each.is_allowed = False
+    set_origin(origin)
+    runner = getattr(sys.modules.get("anyio.pytest_plugin"), "_current_runner", None)
+    if task := getattr(runner, "_runner_task", None):
+        with suppress(RuntimeError):  # that task is the caller
+            task.get_context().run(set_origin, origin)
 
 
 def adopt_threads() -> None:
@@ -95,8 +65,8 @@ def adopt_threads() -> None:
 def track_origins(patches: Patches) -> None:
     """Give a thread the origin of its starter, and a pool's worker that of its present job."""
     patches.call_before(threading.Thread, "start", _inherit)
-    patches.call_before(_WorkItem, "__init__", _inherit)
-    patches.call_before(_WorkItem, "run", _take_job)
+    patches.call_before(thread_pools._WorkItem, "__init__", _inherit)
+    patches.call_before(thread_pools._WorkItem, "run", _take_job)
 
 
 def _inherit(_caller: FrameType, worker: object, *_: object) -> None:

@@ -9,7 +9,6 @@ since an ordinary test may share a fixture that creates a client.
 from __future__ import annotations
 
 import os
-import sys
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from types import FrameType
@@ -21,13 +20,7 @@ from wavetank.core.output.safe_text import escape_output
 from wavetank.core.processes.exiting import after_exit_handlers, exit_with_failure
 from wavetank.stateful.guard.guard import ON_PURPOSE, Guard
 from wavetank.stateful.guard.loaded_configurations import loaded_servers, note_configured_clients
-from wavetank.stateful.guard.origins import (
-    Origin,
-    adopt_threads,
-    is_allowed,
-    present_origin,
-    set_origin,
-)
+from wavetank.stateful.guard.origins import Origin, adopt_threads, present_origin, switch_origin
 from wavetank.stateful.guard.refusal_text import at_present_line
 from wavetank.stateful.guard.scope import install_checks
 from wavetank.stateful.runtime.callers import NotSimulated
@@ -36,17 +29,12 @@ _OUTSIDE_TESTS = "code outside the tests"
 
 _MAX_REPORTED = 5
 
+_HEADING = "ERROR: this run fails, because wavetank has refused requests outside its tests:"
+
 _REMEDIES = (
     "a simulated cluster needs no clean-up; prepare it in the test or in a function-scoped "
     f"fixture, and stop threads before the test ends\n  {ON_PURPOSE}"
 )
-
-
-def _print_refusals(text: str) -> None:
-    """Print the report of the refusals, after all that pytest has printed."""
-    sys.stdout.flush()
-    heading = "ERROR: this run fails, because wavetank has refused requests outside its tests:"
-    print(escape_output(f"{heading}\n{text}\n  {_REMEDIES}"), file=sys.stderr, flush=True)
 
 
 class ProcessGuard(Guard):
@@ -63,36 +51,37 @@ class ProcessGuard(Guard):
     HARMLESS_REQUESTS = (b"GET /version",)
     """Google Cloud's wrapper of kubectl asks for that even before ``kubectl kustomize``."""
 
-    def __init__(self) -> None:
+    def __init__(self, report: Callable[[str], object]) -> None:
         super().__init__((), loaded_servers())
         self.has_refused = False
         self._refusals: dict[str, None] = {}
         self._is_ordinary = False
-        self._report: Callable[[str], object] = _print_refusals
+        self._report = report
         self._patches = Patches()
         self._child_requests = install_checks(self._patches, self)
         after_exit_handlers(self._report_at_exit)
 
-    def add_environment(self, environment: Mapping[str, str]) -> None:
+    def add_session(self, environment: Mapping[str, str], report: Callable[[str], object]) -> None:
         """Refuse the clusters of this environment too, and those of the clients that exist now."""
         self.environments = (*self.environments, environment)
+        self._report = report
         self._clusters = {}
         note_configured_clients()
-
-    def report_to(self, report: Callable[[str], object]) -> None:
-        """Pass the text of the refusals to this function, instead of printing it."""
-        self._report = report
 
     # Whose code runs.
 
     @property
     def owner(self) -> str:
-        """That of the code which the caller runs now, as :meth:`switch_to` takes it."""
+        """The wavetank test or fixture whose code the caller runs, or "" for any other code."""
         return present_origin().owner
 
-    def switch_to(self, owner: str | None) -> None:
-        """Say whose code the caller runs from now on: "" for an ordinary test, None for no test."""
-        self._switch(Origin(_OUTSIDE_TESTS if owner is None else owner), is_ordinary=owner == "")
+    def switch_to(self, owner: str) -> None:
+        """Say whose code the caller runs from now on. An ordinary test or fixture has no owner."""
+        self._switch(Origin(owner), is_ordinary=not owner)
+
+    def leave_tests(self) -> None:
+        """Say that no test runs from now on."""
+        self.switch_to(_OUTSIDE_TESTS)
 
     @contextmanager
     def running(self, owner: str) -> Iterator[None]:
@@ -111,12 +100,12 @@ class ProcessGuard(Guard):
         self._clusters = {}  # a fixture may have created a cluster
         self._refusal = None
         self._is_ordinary = is_ordinary
-        set_origin(origin)
+        switch_origin(origin)
 
     @property
     @override
     def is_paused(self) -> bool:
-        return is_allowed() or (self._is_ordinary and not self.owner)
+        return super().is_paused or (self._is_ordinary and not self.owner)
 
     # Checks.
 
@@ -160,20 +149,16 @@ class ProcessGuard(Guard):
     @override
     def note_refusal(self, error: NotSimulated) -> None:
         super().note_refusal(error)
-        self.add_refusal(str(error))
-
-    def add_refusal(self, text: str) -> None:
-        """Keep the text of a refusal, which may be another process's, for the report."""
         self.has_refused = True
         if len(self._refusals) < _MAX_REPORTED:
-            self._refusals[text.replace(f"\n  {_REMEDIES}", "")] = None
+            self._refusals[str(error).replace(f"\n  {_REMEDIES}", "")] = None
 
     def report_refusals(self) -> bool:
         """Report the refusals since the last report, and return whether there were any."""
         refusals = self._refusals
         self._refusals = {}
         if refusals:
-            self._report("\n".join(refusals))
+            self._report(escape_output("\n".join((_HEADING, *refusals, f"  {_REMEDIES}"))))
         return bool(refusals)
 
     def _report_at_exit(self) -> None:
@@ -185,12 +170,15 @@ class ProcessGuard(Guard):
 _installed: list[ProcessGuard] = []
 
 
-def guard_process(environment: Mapping[str, str]) -> ProcessGuard:
-    """Install the guard, unless that has been done. ``environment`` is the user's."""
+def guard_process(environment: Mapping[str, str], report: Callable[[str], object]) -> ProcessGuard:
+    """Install the guard, unless that has been done.
+
+    ``environment`` is the user's. ``report`` shows the text of the refusals, at exit at the latest.
+    """
     if not _installed:
-        _installed.append(ProcessGuard())
-        _installed[0].switch_to(None)
-    _installed[0].add_environment(environment)
+        _installed.append(ProcessGuard(report))
+        _installed[0].leave_tests()
+    _installed[0].add_session(environment, report)
     return _installed[0]
 
 

@@ -86,6 +86,12 @@ def kubeconfig_file() -> str:
     return str(write_kubeconfig(lasting_folder() / "kubeconfig", server_url()))
 
 
+@cache
+def spare_kubeconfig_file() -> str:
+    """Return a second such file, which a child of a wider fixture may rewrite without harm."""
+    return str(write_kubeconfig(lasting_folder() / "kubeconfig", server_url()))
+
+
 def lasting_folder() -> Path:
     """Return a new temporary folder, which outlasts the user's exit handlers."""
     folder = Path(mkdtemp(prefix="wavetank-"))

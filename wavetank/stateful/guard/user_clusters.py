@@ -34,6 +34,9 @@ _HEAD_BYTES = 2**14
 _LIST_OF_KUBECONFIG = re.compile(rb"""(?:clusters|contexts|users)["']?\s*:""")
 """Only these keys have long values, so one of them is in the head of every kubeconfig."""
 
+_CLUSTER_KEY = re.compile(rb"""cluster["']?\s*:\s*[{&*#\n]""")
+"""Matches the key of a cluster's settings, whose value is a mapping."""
+
 
 class ClusterEntry(NamedTuple):
     """A cluster of a kubeconfig. ``is_served`` says that ``wavetank serve`` has written it."""
@@ -80,7 +83,7 @@ def home_of(environment: Mapping[str, str]) -> Path:
 @lru_cache(maxsize=64)
 def parse_clusters(content: bytes) -> list[ClusterEntry]:
     """Return the clusters in the content of a kubeconfig."""
-    if b"server" not in content.replace(b"\0", b""):  # parsing is slow
+    if not _CLUSTER_KEY.search(content.replace(b"\0", b"")):  # parsing is slow
         return []
     try:
         # kubectl reads JSON that is indented with tabs, which YAML forbids.

@@ -46,7 +46,7 @@ def is_called_by_user(caller: FrameType, *, default: bool = False) -> bool:
     return default
 
 
-def is_called_by_wavetank(caller: FrameType | None) -> bool:
+def is_called_by_wavetank(caller: FrameType) -> bool:
     """Return whether wavetank or Hypothesis makes a call for itself, directly or by a library.
 
     What pytest calls is the user's, since a finalizer or a plugin's fixture may be a library's
