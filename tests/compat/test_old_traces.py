@@ -33,7 +33,7 @@ def only(release, pattern):
 @pytest.mark.slow
 def test_every_shipped_trace_opens():
     counts = [len(release.glob("traces/*.json")) for release in RELEASES]
-    assert counts == [35, 161, 163, 189, 189, 189, 190, 190, 190, 190, 190, 190, 190, 190]
+    assert counts == [35, 161, 163, 189, 189, 189, 190, 190, 190, 190, 190, 190, 190, 190, 190]
     of_first = set(FIRST.index.values())
     of_second = set(SECOND.index.values())
     named_alike = 0
