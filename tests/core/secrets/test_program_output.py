@@ -36,6 +36,10 @@ from wavetank.manifests.secret_values import SecretValues
         ("Command '['redis-cli', '-a', '{}']' failed", "abc"),
         ('runs ["mysql","-p{}"]', "abc"),
         ("token={}", "90817263"),
+        ("logging in with password: {} as admin", "swordfish"),
+        ("password: {}", "no-3xit"),
+        ("secret: invalid with password={}", "abc"),
+        ("failed to get secret: invalid with password={}", "abc"),
     ],
 )
 def test_a_password_that_no_input_has_is_hidden(start, form, password):
@@ -47,6 +51,10 @@ def test_a_password_that_no_input_has_is_hidden(start, form, password):
     [
         "INFO     app:app.py:7 password rotated",
         "write(token=12) is refused",
+        "failed to get secret: not found",
+        "RuntimeError: could not read Secret: Forbidden",
+        "WARNING  app:app.py:7 error refreshing token: connection refused",
+        "invalid password: must have 12 characters",
         "GET http://web:8080/a@b ping=1000 pinned=4829",
         "['mysql', '-h', 'db']",
     ],

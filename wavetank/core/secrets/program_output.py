@@ -17,8 +17,18 @@ from wavetank.core.secrets.passwords import (
 from wavetank.core.secrets.secret_annotations import REDACTED
 from wavetank.core.secrets.secret_texts import hide_in_message, hide_lone_values
 
-_ORDINARY_MESSAGE = re.compile(r"(?i:token)\W{1,4}\d{1,3}\W{0,2}$|^\s*password [a-z]+ed\r?$")
-"""Matches a fencing token, and a sentence such as ``password rotated``."""
+_START_OF_REASON = (
+    "no|not|must|should|cannot|could|unable|failed|error|invalid|missing|empty|required|expired"
+    "|too|unexpected|timeout|timed|connection|context|permission|access|denied|forbidden"
+    "|unauthorized|secrets"
+)
+"""The words with which an error's reason begins. Any other word may be a weak password."""
+
+_ORDINARY_MESSAGE = re.compile(
+    r"(?i:token)\W{1,4}\d{1,3}\W{0,2}$|^\s*password [a-z]+ed\r?$"
+    rf"|^\W*[\w.-]+: (?i:{_START_OF_REASON})(?:[,.:]?\s*$| [a-z\"])"
+)
+"""Matches a fencing token, and sentences such as ``password rotated`` or ``secret: not found``."""
 
 _LEVEL = r"(?:\b|(?<=\dm))(?:DEBUG|INFO|WARNING|ERROR|CRITICAL)\b(?:\x1b\[0m|[\] :|-])++"
 """Matches the level of a log record, which a live log has in colour."""
