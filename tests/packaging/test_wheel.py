@@ -156,7 +156,9 @@ def test_plugin_imports_nothing_heavy_in_an_unrelated_run(site: Path, project: P
         *("plugin.collected", "plugin.fixture_values", "plugin.private_api", "plugin.tank_fixture"),
         *("plugin.item_kinds", "plugin.searched_tests"),
         *("plugin.run_output", "plugin.safe_comparisons", "core.output.run_listener"),
-        *("plugin.trace_files", "plugin.trace_origins"),
+        *("plugin.trace_files", "plugin.trace_origins", "plugin.around_tests"),
+        *("plugin.present_test", "plugin.report_passwords"),
+        *("core.secrets.program_output", "core.secrets.secret_lines"),
         *("report", "report.patch_file", "search", "search.hunts", "version"),
     )
     ours = ["wavetank", *(f"wavetank.{each}" for each in sorted(modules))]
