@@ -84,7 +84,8 @@ def test_in_the_initial_state_of_each_kind_of_test(tmp_path):
     invariant = '@always("kube")\ndef serves(cluster):\n    assert web(cluster)\n'
     output = run(tmp_path, invariant, FUNCTION + MACHINE + SIMULATION + SERVED)
     assert short_errors_in(output) == ALL_TESTS
-    assert "(conftest.py:6)" in output and len(output.splitlines()) < 40
+    reports = output.partition("short test summary info")[0]  # in CI, pytest repeats them there
+    assert "(conftest.py:6)" in reports and len(reports.splitlines()) < 35
 
 
 def test_after_a_step_of_each_kind_of_test_and_in_its_trace(tmp_path):

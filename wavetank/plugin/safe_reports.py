@@ -72,9 +72,10 @@ class SafeReports:
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_warning_recorded(self, warning_message: WarningMessage) -> None:
-        """Escape a warning."""
+        """Escape a warning. wavetank's own begin with a test's name, which is no setting."""
         text = str(warning_message.message)
-        hidden = hide_in_output(text) if self._test.uses_wavetank else text
+        is_own = warning_message.category.__module__.startswith("wavetank.")
+        hidden = hide_in_output(text) if self._test.uses_wavetank and not is_own else text
         if _is_simulator_loaded() and (escaped := escape_output(hidden)) != text:
             warning_message.message = escaped
 
