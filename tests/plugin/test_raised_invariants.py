@@ -96,6 +96,17 @@ def test_after_a_step_of_each_kind_of_test_and_in_its_trace(tmp_path):
     assert output.count("\nthe invariant serves") == 3
 
 
+def test_a_plain_test_cannot_swallow_it(tmp_path):
+    tests = """
+def test_simulation(tank_simulation):
+    cluster = tank_simulation(config=KubeConfig(objects=()))
+    with suppress(Exception):
+        cluster.kubectl.apply(MAP)
+    assert cluster.state.objects("Node")
+"""
+    assert short_errors_in(run(tmp_path, AFTER_A_STEP, tests)) == {"test_simulation"}
+
+
 @pytest.mark.parametrize(
     "invariant",
     [

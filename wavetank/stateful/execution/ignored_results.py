@@ -10,6 +10,7 @@ from traceback import walk_stack
 from types import FrameType
 from typing import TYPE_CHECKING, Any
 
+from wavetank.core.errors import InvariantRaised
 from wavetank.core.modules.imported_files import is_users_module
 from wavetank.invariants.invariant import is_user_declared
 from wavetank.stateful.pass_warnings import PLAIN_TEST_ATTRIBUTE, leave_undecided
@@ -49,8 +50,13 @@ def reject_ignored_last_wait(execution: Execution[Any]) -> None:
 
 
 def reject_swallowed_violation(execution: Execution[Any]) -> None:
-    """Leave a plain test undecided if a handler for all exceptions has caught a violation."""
+    """Leave a plain test undecided if a handler for all exceptions has caught a violation.
+
+    An invariant's own exception is raised again, whatever has caught it.
+    """
     error = execution.own_invariants.last_failure
+    if isinstance(error, InvariantRaised):
+        raise error
     catcher = error.__traceback__ if error else None
     if catcher is None or not is_users_module(catcher.tb_frame.f_globals.get("__name__", "")):
         return
