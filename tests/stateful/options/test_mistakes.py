@@ -79,7 +79,9 @@ def test_each_mistake_fails_with_its_cause(tmp_path):
     for report, message in zip(reports, MISTAKES.values(), strict=True):
         assert message in report
     assert "IndexError" in reports[-1]
-    assert "first_pod: still violated" in run_pytest_in_fork(tmp_path, "traces").stdout.str()
+    replayed = run_pytest_in_fork(tmp_path, "traces")
+    replayed.assert_outcomes(failed=1)
+    replayed.stdout.fnmatch_lines(["the invariant first_pod * raised IndexError in traces/*"])
 
 
 HELPERS = """
