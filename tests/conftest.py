@@ -13,6 +13,7 @@ import pytest
 from hypothesis import HealthCheck, settings
 from hypothesis.internal.conjecture import providers
 
+from tests.support import seeds
 from tests.support.apart import ProcessResult, run_in_fork
 from tests.support.cause_oracle import cause_complaints, causes_are_checked  # noqa: F401
 from tests.support.clock import HANG_SECONDS, ManualClock
@@ -62,6 +63,11 @@ BUILT_IN_TIMEOUTS = (
     "programs.etcd.server.START_TIMEOUT",
     "programs.serve.connections.READ_TIMEOUT_S",
 )
+
+
+def pytest_sessionstart(session: pytest.Session) -> None:
+    if seeds.is_seeded():
+        session.config.pluginmanager.register(seeds)
 
 
 def pytest_collection_finish() -> None:

@@ -4,4 +4,4 @@ It has its own module because, in the folder that contains an editable clone, Py
 for a namespace package ``wavetank`` and never runs ``wavetank/__init__.py``.
 """
 
-__version__ = "0.13.1"
+__version__ = "0.14.0.dev0"

@@ -1,21 +1,18 @@
-"""A plain ``pytest`` runs the quick tests, a chosen test always runs, and a tier runs its own."""
+"""A plain ``pytest`` runs the quick tests, a chosen test always runs, and two marks divide them."""
 
-import json
 import shutil
 
 import pytest
 
 from tests.docs.test_code_blocks import run, run_preloaded
-from tests.support.durations import DURATIONS, format_durations
 from tests.support.paths import ROOT
 from tests.support.selection import is_private_trace
 from tests.support.shipped_traces import TRACES, shipped_traces
-from tests.support.tiers import GATE_SECONDS, RELEASE_TESTS
 
 pytestmark = pytest.mark.slow
 
 FILES = {
-    "pytest.ini": "[pytest]\ntestpaths = tests\nmarkers = slow\n",
+    "pytest.ini": "[pytest]\ntestpaths = tests\nmarkers =\n slow\n costly\n",
     "tests/test_mixed.py": """
 import warnings
 
@@ -32,7 +29,7 @@ def test_quick(record_property):
     warnings.warn("a surprise")
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_costly():
     pass
 """,
@@ -57,6 +54,9 @@ def project(tmp_path):
         ("tests/", {"quick"}),
         ("--last-failed", {"quick"}),
         ("-m slow", {"costly", "long"}),
+        ("-m 'not slow'", {"quick"}),
+        ("-m costly", {"costly"}),
+        ("-m 'not costly'", {"quick", "long"}),
         ("-k long", {"long"}),
         ("tests/test_module.py", {"long"}),
         ("tests/test_mixed.py", {"quick", "costly"}),
@@ -69,7 +69,7 @@ def test_slow_tests_run_only_if_they_are_chosen(project, arguments, expected):
     assert code == 0, output
     passed = {name for name in ("quick", "costly", "long") if f"test_{name} PASSED" in output}
     assert passed == expected
-    assert ("make test-slow" in output) == (expected == {"quick"})
+    assert ("make gate" in output) == (expected == {"quick"} and "-m" not in arguments)
 
 
 @pytest.mark.parametrize(
@@ -88,52 +88,32 @@ def test_only_a_trace_that_git_does_not_know_is_private():
 
 
 @pytest.mark.parametrize(
-    ("arguments", "expected"),
+    "path",
     [
-        ("--tier=gate", {"quick", "long"}),
-        ("--tier=gate tests/test_mixed.py", {"quick"}),
-        ("--tier=all", {"quick", "costly", "long"}),
-        ("--tier=long", {"costly"}),
-        ("--tier=long-1", {"costly"}),
-        ("--tier=long-2", set()),
-        ("--tier=landing", {"quick", "long"}),
-        ("--tier=landing tests/test_module.py", {"long"}),
-        ("--tier=release", {"costly"}),
+        "compat/test_files.py",
+        "test_readme.py",
+        "test_shipped_traces.py",
+        "test_secret_values.py",
+        "guard/test_sockets.py",
     ],
 )
-def test_a_tier_runs_its_own_tests(project, arguments, expected):
-    durations = {"tests/test_mixed.py::test_costly": GATE_SECONDS + 1}
-    (project / DURATIONS).parent.mkdir(exist_ok=True)
-    (project / DURATIONS).write_text(format_durations(durations))
-    listed = "# A comment\n\ntests/test_mixed.py::test_costly\ntests/test_mixed.py::test_quick\n"
-    (project / RELEASE_TESTS).write_text(listed)
-    _, output = run_preloaded(f"pytest -v {arguments}", project)
-    passed = {name for name in ("quick", "costly", "long") if f"test_{name} PASSED" in output}
-    assert passed == expected, output
-    assert ("1 slow tests" in output) == ("long" in expected)
+def test_the_gate_refuses_a_costly_mark_on_a_test_that_it_must_keep(project, path):
+    file = project / "tests" / path
+    file.parent.mkdir(exist_ok=True)
+    file.write_text("import pytest\n@pytest.mark.costly\ndef test_it(): pass\n")
+    code, output = run_preloaded("pytest -m 'not costly'", project)
+    assert code == pytest.ExitCode.USAGE_ERROR
+    assert f"tests/{path}::test_it must stay in the gate" in output
 
 
-def test_a_tier_says_what_it_skipped_and_records_what_passed(project):
-    (project / "tests/test_other.py").write_text(
-        "import pytest\n"
-        "def test_skipped(): pytest.skip('needs helm')\n"
-        "def test_failed(): assert False\n"
-    )
-    (project / "log").write_text("an earlier run\n")
-    _, output = run("pytest -n 1 --tier=gate --record-durations=log", project)
-    assert "1 skipped: needs helm" in output
-    assert "\nfailed: tests/test_other.py::test_failed\n" in output
-    recorded = [json.loads(line)[0] for line in (project / "log").read_text().splitlines()]
-    assert recorded == [
-        "tests/test_mixed.py::test_quick",
-        "tests/test_mixed.py::test_costly",
-        "tests/test_module.py::test_long",
-    ]
+def test_the_tests_can_run_from_last_to_first(project):
+    _, output = run_preloaded("pytest -v --reverse -k test", project)
+    assert output.index("test_long") < output.index("test_costly") < output.index("test_quick")
 
 
 def test_a_hang_fails_one_test_even_inside_a_timer_of_wavetank(project):
     conftest = project / "tests/conftest.py"
-    conftest.write_text(conftest.read_text() + "\nBASE_TIME_LIMIT = 0.5\n")
+    conftest.write_text(conftest.read_text() + "\nTIME_LIMIT_SECONDS = 0.5\n")
     (project / "tests/test_hang.py").write_text(
         "import time\n"
         "from wavetank.core.interrupts.deadlines import time_limit\n"

@@ -32,6 +32,7 @@ from tests.docs.output import is_excerpt, matches_transcript
 from tests.docs.pages import PAGES, Block, blocks, commands, page_name, prose
 from tests.support.fork_server import PROGRAMS, SERVER
 from tests.support.paths import ROOT
+from tests.support.seeds import seed_variables
 from wavetank.cli import COMMANDS, _parse_arguments
 from wavetank.core.errors import BadInput
 
@@ -65,6 +66,7 @@ def environment_of(project: Path) -> dict[str, str]:
         "COLUMNS": "100",
         "WAVETANK_FIX_SECONDS": "0",
         "WAVETANK_LOG_SECONDS": "0",
+        **seed_variables(),
     }
 
 

@@ -31,13 +31,9 @@ PRELOAD_FILTER = "ignore:Module already imported so:pytest.PytestAssertRewriteWa
 
 
 class ForkServer:
-    """The interpreter, which starts with the first command and ends with this process.
-
-    ``cpu_seconds`` is its time so far with that of its forks, which ``os.times`` leaves out.
-    """
+    """The interpreter, which starts with the first command and ends with this process."""
 
     def __init__(self):
-        self.cpu_seconds = 0.0
         self._process = None
 
     def run(self, words, folder, environment):
@@ -48,11 +44,10 @@ class ForkServer:
             request = json.dumps([words, str(folder), environment, output.name])
             try:
                 print(request, file=self._process.stdin, flush=True)
-                code, seconds = json.loads(self._process.stdout.readline())
+                code = int(self._process.stdout.readline())
             except BaseException:  # after a timeout, the next test must not get this reply
                 self._stop()
                 raise
-            self.cpu_seconds += seconds
             return code, output.read()
 
     def _start(self, environment):
@@ -102,15 +97,12 @@ def _prepare_server():
 
 def _fork_for_each_request():
     """Return a request in its fork. The server itself exits when its input ends."""
-    reported = 0.0
     for line in sys.stdin:
         child = os.fork()
         if child == 0:
             return json.loads(line)
         _, status = os.waitpid(child, 0)
-        seconds = sum(os.times()[:4])
-        print(json.dumps([os.waitstatus_to_exitcode(status), seconds - reported]), flush=True)
-        reported = seconds
+        print(os.waitstatus_to_exitcode(status), flush=True)
     sys.exit()
 
 
