@@ -145,7 +145,7 @@ def with_leader_election(verbs):
     }
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_accepting_a_permission_does_not_hide_another(check):
     write_files(with_leader_election("get"))
     assert check("--strict", "--write-accepted")[0] == 0

@@ -52,7 +52,7 @@ def test_only_a_workload_that_surges_is_advised_not_to(spec, expected):
     assert no_surge_advice(read(small.workload(**spec)).objects[0]) == expected
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_stateful_sets_are_not_advised_to_surge(run):
     members = [small.workload(kind="StatefulSet", name=name) for name in "ab"]
     for each in members:
@@ -62,7 +62,7 @@ def test_stateful_sets_are_not_advised_to_surge(run):
     assert "let each operation finish" in advice and "maxUnavailable: 0" not in advice
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_daemon_set_behind_a_local_load_balancer_gets_advice(run):
     server = small.container(ports=[{"containerPort": 80}])
     balancer = small.service(type="LoadBalancer", externalTrafficPolicy="Local")
@@ -72,7 +72,7 @@ def test_a_daemon_set_behind_a_local_load_balancer_gets_advice(run):
     assert any("preStop" in each.suggestion for each in found)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_fix_that_needs_a_step_in_the_cluster_names_it_and_is_not_verified(run):
     objects = with_claim()
     objects[0]["metadata"]["labels"] = {"helm.sh/chart": "web"}
@@ -164,7 +164,7 @@ def test_the_note_on_host_path_data_fails_no_gate(wavetank, tmp_path, output):
     assert "<failure" not in done.stdout
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_printed_storage_is_that_of_the_table(run):
     checked = run(application(small.claim(), pod=small.claim_volumes(), kind="StatefulSet"))
     assert "one node at a time" in dict(describe_unmodelled_input(checked))["simulated storage"]

@@ -98,6 +98,7 @@ def test_a_question_that_was_not_played_is_undecided(monkeypatch):
     assert cells(app(), Question.NODE_LOSS) == ["undecided"]
 
 
+@pytest.mark.costly
 def test_a_note_names_the_workloads_without_a_readiness_probe(check):
     probed = {"readinessProbe": GRACEFUL["readinessProbe"]}
     out = check([*app("api", 1, fields={}), *app("web", 1, probed)], "--no-questions")[1]
@@ -116,6 +117,7 @@ def test_an_annotation_keeps_the_durations_that_it_does_not_name():
     assert cells(sized, Question.ROLLOUT) == cells(app(fields={}), Question.ROLLOUT) != ["survives"]
 
 
+@pytest.mark.costly
 def test_rows_are_ranked_by_role_and_merged(check):
     metrics = front("a-metrics", "agent", ports=[{"name": "metrics", "port": 80}])
     objects = [
@@ -132,12 +134,14 @@ def test_rows_are_ranked_by_role_and_merged(check):
     assert names == ["web (exposed)", "api, cart", "a-metrics (metrics)"]
 
 
+@pytest.mark.costly
 def test_outages_that_need_a_placement_are_one_note(check):
     code, out, _ = check(app(), "--strict")
     assert code == 0
     assert "would be down in a drain, a node loss or a zone loss, if all pods are on one" in out
 
 
+@pytest.mark.costly
 def test_that_note_counts_the_workloads_if_some_survive_an_event(check):
     spec = {"minAvailable": 1, "selector": {"matchLabels": {"app": "api"}}}
     kept = {"apiVersion": "policy/v1", "kind": "PodDisruptionBudget", "metadata": {"name": "api"}}
@@ -145,6 +149,7 @@ def test_that_note_counts_the_workloads_if_some_survive_an_event(check):
     assert "2 workloads would be down in a node loss or a zone loss (1 also in a drain)" in out
 
 
+@pytest.mark.costly
 def test_an_exposed_service_gets_one_warning_whose_trace_replays(check, tmp_path):
     _, out, _ = check([*app(), ingress()], "--format", "json", "--save-all", "--save", "traces")
     data = json.loads(out)
@@ -161,6 +166,7 @@ def test_an_exposed_service_gets_one_warning_whose_trace_replays(check, tmp_path
     assert main(["replay", str(traces[0])]) == 1
 
 
+@pytest.mark.costly
 def test_a_hard_spread_that_a_rollout_defeats_is_a_warning(check):
     objects = [*app(pod={"topologySpreadConstraints": [SPREAD]}), node("a"), node("b")]
     out = " ".join(check(objects)[1].split())
@@ -175,6 +181,7 @@ def test_a_slow_readiness_probe_does_not_hide_dropped_requests(check):
     assert "cold start" not in out
 
 
+@pytest.mark.costly
 def test_the_written_test_has_what_was_inferred(check, tmp_path):
     calling = GRACEFUL | {"env": [{"name": "DB_URL", "value": "http://db:80"}]}
     slow = {"behaviour.wavetank.dev/web": "opens_after=40"}
@@ -191,12 +198,14 @@ def test_the_written_test_has_what_was_inferred(check, tmp_path):
     assert "move or delete it first" in error
 
 
+@pytest.mark.costly
 def test_the_written_cold_start_assumes_no_start_up_that_a_probe_kills(check, tmp_path):
     hasty = {"livenessProbe": {"tcpSocket": {"port": 80}, "periodSeconds": 3}}
     check([*app(replicas=1, fields=GRACEFUL | hasty)], "--write-test", "web")
     assert 0 < int(re.search(r'"startup": (\d+)', (tmp_path / "test_web.py").read_text())[1]) < 9
 
 
+@pytest.mark.costly
 def test_a_test_for_an_unknown_service_is_an_error(check):
     code, _, error = check(app(replicas=1), "--write-test", "wep")
     assert code == 2
@@ -208,6 +217,7 @@ def test_a_test_cannot_be_written_without_questions(check):
     assert (code, output) == (2, "") and "remove --no-questions" in error
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(("nodes", "holds_now"), [(("a", "a"), True), (("a", "b"), False)])
 def test_a_dump_without_nodes_shows_whether_the_pods_are_together_now(check, nodes, holds_now):
     pods = [

@@ -120,7 +120,7 @@ def test_a_finding_of_the_base_does_not_fail(name, judge):
     assert change["existing"]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_only_workloads_affected_by_the_change_are_simulated(judge):
     old, new = ([workload(), OTHER, budget(minAvailable=number)] for number in (1, 2))
     code, found, change = judge(old, new)
@@ -264,7 +264,7 @@ def test_a_template_that_the_values_turn_off_is_named(run):
     assert "touches no manifest" not in text
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(("before", "code"), [(0, 1), (1, 0)])
 def test_a_counterexample_counts_only_if_the_base_has_none(before, code, run):
     rule = """
@@ -306,7 +306,7 @@ def test_a_change_to_the_source_or_values_of_a_remote_chart_is_undecided(tag, va
     assert judge(version("1", "1"), version(tag, value))[0] == 3
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_new_rollout_in_one_release_replaces_nothing_in_another(judge):
     def of(release):
         return {"annotations": {"meta.helm.sh/release-name": release}}
@@ -456,7 +456,7 @@ def test_a_directory_that_is_no_longer_listed_is_pruned(judge):
     assert (code, change["removed"]) == (1, ["ConfigMap default/settings"])
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     "others", [[zero_replica_workload() | {"metadata": {"name": "a", "namespace": "b"}}], None]
 )
@@ -671,7 +671,7 @@ def test_a_note_that_the_base_has_for_another_object_names_the_new_one(run):
     assert text.startswith("note:") and "the change extends it to Deployment default/batch" in text
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_users_of_a_changed_object_that_are_not_simulated_are_named(judge, run):
     users = [zero_replica_workload(f"web-{number:02}", **READS) for number in range(12)]
     _, _, change = judge([settings(), *users], [settings("2"), *users])

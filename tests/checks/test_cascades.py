@@ -29,7 +29,7 @@ def spread(name, replicas, annotations=None):
     return documents
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("is_large", [False, True])
 @pytest.mark.parametrize(
     ("annotations", "cause"),
@@ -44,7 +44,7 @@ def test_a_service_does_not_share_the_answer_of_its_like(monkeypatch, annotation
     assert not web.survives and cause in " ".join(cascade_behind(web).story)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_start_that_waits_for_itself_is_a_finding(tmp_path, capsys):
     (path := tmp_path / "app.yaml").write_text(
         as_text(server("web", 1, annotations={NEEDS: "web"}))

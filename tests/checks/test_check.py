@@ -7,7 +7,7 @@ import pytest
 from tests.support.paths import ROOT
 from wavetank.cli import main
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.costly
 
 EXAMPLES = ROOT / "examples"
 

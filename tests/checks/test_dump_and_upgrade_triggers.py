@@ -112,6 +112,7 @@ def calling_absent(**services):
     return [workload(name="api"), workload(), configuration]
 
 
+@pytest.mark.costly
 def test_webhooks_without_a_backend_have_an_id_for_each_service(check):
     both = calling_absent(a="x", b="y", c="y")
     assert triggers_of(NO_BACKEND, check(both)) == ["Service hooks/x", "Service hooks/y"]
@@ -226,6 +227,7 @@ def test_hook_deadlock_hides_only_the_objects_that_it_names(check):
     assert stuck("a", "settings.b") == ["ConfigMap default/a, ConfigMap default/settings key b"]
 
 
+@pytest.mark.costly
 def test_deleted_object_hides_no_stalled_rollout_of_another_workload(check):
     reader = workload(container(envFrom=[{"configMapRef": {"name": "settings"}}]), name="reader")
     write_files(

@@ -45,7 +45,7 @@ def test_environments_share_a_row_only_if_they_agree():
     assert answers == {"prod": "survives", "dev": "down 40 s", "staging": "survives"}
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_assumed_ranges_are_true_of_every_service():
     quick = app("cache", fields={"livenessProbe": {"tcpSocket": {"port": 80}, "periodSeconds": 5}})
     objects = [*quick, *app("api"), *app("web")]
@@ -112,7 +112,7 @@ def overlays(**replicas):
     return files
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_each_environment_is_printed_once_before_the_next_begins(tmp_path, monkeypatch, capsys):
     def check_after_reading_output(*arguments, **options):
         printed.append(capsys.readouterr().out)
@@ -132,7 +132,7 @@ def test_each_environment_is_printed_once_before_the_next_begins(tmp_path, monke
     assert "| web in overlays/prod, overlays/staging |" in (tmp_path / "summary.md").read_text()
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_gate_names_the_one_environment_that_is_worse(tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)
     git("init", "-b", "main")

@@ -46,7 +46,7 @@ def spread(**more):
     return {"topologySpreadConstraints": [rule]}
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_advice_for_a_spread_over_a_drained_node_works(checked):
     first, *_ = checked(*NODES, workload(replicas=3, pod=spread()))
     assert "nodeTaintsPolicy: Honor" in first.suggestion
@@ -66,7 +66,7 @@ def test_a_shared_file_system_has_no_zone(checked):
     assert not checked(*NODES, DISKS, shared, workload(replicas=2, pod=claim_volumes()))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_an_outage_behind_two_services_is_one_warning(checked):
     web = workload(strategy={"rollingUpdate": {"maxSurge": 0, "maxUnavailable": 1}})
     found = checked(web, service("a", clusterIP="None"), service("b"))

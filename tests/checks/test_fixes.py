@@ -54,7 +54,7 @@ def test_single_pod_advice_names_only_missing_settings(objects, advised, not_adv
     assert not_advised not in suggestion
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("budgets", "outage", "fix"),
     [

@@ -20,7 +20,7 @@ def check(capsys, *options: str, path=NO_DRAIN) -> str:
     return capsys.readouterr().out
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_sarif_names_rule_file_and_line(capsys) -> None:
     (run,) = json.loads(check(capsys, "--format", "sarif"))["runs"]
     result, *notes = run["results"]
@@ -43,7 +43,7 @@ def test_junit_has_a_failed_case_for_each_error(capsys) -> None:
     assert "allows 0 disruptions" in (case.findtext("failure") or "")
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_faults_option_selects_the_injected_faults(capsys, tmp_path) -> None:
     path = tmp_path / "app.yaml"
     path.write_text(as_text([workload(replicas=2), budget(minAvailable=2)]))
@@ -74,7 +74,7 @@ def test_invalid_conditions_are_rejected(capsys, options, complaint) -> None:
     assert complaint in capsys.readouterr().err
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_html_report_shows_the_headline(capsys, tmp_path) -> None:
     check(
         capsys,

@@ -42,7 +42,7 @@ def check(capsys):
     return run
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_errors_come_first_and_only_their_traces_are_saved(check):
     text = ONE_REPLICA + ONE_REPLICA.replace("shop", "cart") + PAUSED + budget("minAvailable: 1")
     code, out, _ = check(text)
@@ -75,7 +75,7 @@ def test_the_exit_code_follows_the_severity(check, text, options, code):
     assert not list(Path().glob("traces/*.json"))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_namespace_applies_to_objects_without_one(check):
     text = shop() + SERVICE.replace("{name: shop}", "{name: shop, namespace: demo}")
     assert check(text, "-n", "demo")[0] == 0
@@ -94,7 +94,7 @@ def test_other_commands_take_a_namespace(command, capsys):
     assert "exceeded quota: q" in capsys.readouterr().out
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_no_result_depends_on_the_order_of_documents_or_on_jobs(check):
     text = THREE + shop("replicas: 3") + SERVICE + DANGLING
     text += (shop("replicas: 2\n  strategy: {type: Recreate}") + SERVICE).replace("shop", "cart")

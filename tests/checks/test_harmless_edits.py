@@ -116,6 +116,7 @@ def check(tmp_path, capsys, monkeypatch):
     return run
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("name", WITH_TABLE)
 def test_the_table_and_all_findings_stay_and_agree(check, name):
     found, cells = check(objects_of(name))
@@ -135,6 +136,7 @@ def test_the_table_and_all_findings_stay_and_agree(check, name):
     assert not failing & surviving
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("name", ["assumed class", "claim template", "named volume"])
 def test_a_large_unrelated_workload_changes_no_cell(name):
     def cells(objects):

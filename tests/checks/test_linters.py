@@ -50,7 +50,7 @@ def finding_names(tmp_path: Path, pair: Pair, text: str) -> set[str]:
     return {cause.name for cause in merge_findings((), days.outcomes)}
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("outcome", PAIRS)
 def test_finding_is_reported_only_for_the_bad_manifest(tmp_path, outcome) -> None:
     pair = PAIRS[outcome]

@@ -39,6 +39,7 @@ def patched(folder):
     return {each.metadata.name: each for each in manifests.of_kind("Deployment")}
 
 
+@pytest.mark.costly
 def test_one_patch_repairs_the_stateless_and_names_the_data_store(run, tmp_path):
     store = small.workload(small.container("postgres"), name="ledger")
     services = small.service(), small.service("ledger", {"app": "ledger"})
@@ -55,16 +56,19 @@ def test_one_patch_repairs_the_stateless_and_names_the_data_store(run, tmp_path)
     assert "topology.kubernetes.io/zone" not in (tmp_path / "app.yaml").read_text()
 
 
+@pytest.mark.costly
 def test_a_check_without_questions_says_that_the_patch_for_notes_is_untried(run):
     output = run([small.workload(SERVER), small.service()], "--no-questions")
     assert "not tried against the default questions" in output and "+  replicas: 2" in output
 
 
+@pytest.mark.costly
 def test_the_notes_of_a_data_store_do_not_restart_it(run):
     store = small.workload(small.container("postgres", ports=[{"containerPort": 80}]))
     assert "patch for" not in run([store, small.service()], "--verbose")
 
 
+@pytest.mark.costly
 def test_a_budget_that_cannot_be_read_is_not_doubled(run):
     old = small.budget(maxUnavailable=1) | {"apiVersion": "policy/v1beta1"}
     output = run(
@@ -79,6 +83,7 @@ def test_a_job_is_not_left_over_as_a_data_store(run):
     assert "holds state" not in run([small.job(small.container("postgres"))])
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("volume", "is_scaled"),
     [
@@ -93,6 +98,7 @@ def test_a_workload_that_writes_to_its_own_volume_gets_no_replica(run, volume, i
     assert ("+  replicas: 2" in run([web, small.service()], "--no-questions")) == is_scaled
 
 
+@pytest.mark.costly
 def test_recreate_is_in_the_patch_if_a_volume_blocks_the_rollout(run):
     volumes = small.claim_volumes()
     probed = volumes["containers"][0] | {"readinessProbe": {"tcpSocket": {"port": 80}}}
@@ -101,12 +107,14 @@ def test_recreate_is_in_the_patch_if_a_volume_blocks_the_rollout(run):
     assert "Deployment web: strategy Recreate" in output and "no patch" not in output
 
 
+@pytest.mark.costly
 def test_an_accepted_outage_gets_no_replica(run, tmp_path):
     run([small.workload(SERVER), small.service()], "--accept", "drain-outage")
     web = patched(tmp_path)["web"]
     assert web.spec.replicas == 1 and web.spec.template.spec.containers[0].readiness_probe
 
 
+@pytest.mark.costly
 def test_a_spread_that_would_leave_a_pod_pending_is_withdrawn_alone(run, tmp_path):
     spread = {
         "maxSkew": 1,
@@ -126,6 +134,7 @@ def test_a_spread_that_would_leave_a_pod_pending_is_withdrawn_alone(run, tmp_pat
     assert "preStop" in (tmp_path / "app.yaml").read_text()
 
 
+@pytest.mark.costly
 def test_a_budget_and_a_rules_own_edit_are_in_the_patch(run, tmp_path):
     paused = small.workload(name="api", paused=True)
     run([small.workload(SERVER, replicas=2), small.budget(minAvailable=2), paused])
@@ -156,18 +165,21 @@ def planned(tmp_path, objects, steps):
     return plan_patch(checked.causes, True, gate), activities
 
 
+@pytest.mark.costly
 def test_all_workloads_share_one_trial(tmp_path):
     plan, activities = planned(tmp_path, list(similar_apps(3)), 10**6)
     assert len(plan.tried) == 3 and not plan.untried
     assert len(activities) == 1
 
 
+@pytest.mark.costly
 def test_changes_beyond_the_limit_are_left_out(tmp_path):
     plan, _ = planned(tmp_path, list(similar_apps(1)), 0)
     assert plan.is_cut_short and not plan.changes
     assert "step limit" in plan.left_over["Deployment default/part0"]
 
 
+@pytest.mark.costly
 def test_pods_that_an_anti_affinity_keeps_apart_get_no_spread_over_nodes(run):
     term = {
         "topologyKey": "kubernetes.io/hostname",

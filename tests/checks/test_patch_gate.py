@@ -52,7 +52,7 @@ def apply_patch():
     return subprocess.run(["patch", "-p0", "-N", "-i", "traces/fixes.patch"], check=False)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_chart_gets_a_new_values_file_that_passes_the_gate(report_of, helm):
     write_chart({"replicas": 1, "affinity": {}}, replicas="=replicas")
     subprocess.run([*GIT, "add", "."], check=True)
@@ -72,7 +72,7 @@ def test_a_chart_gets_a_new_values_file_that_passes_the_gate(report_of, helm):
     assert all_pod_sources(read_like_check(["."], ReadOptions()))[0].replicas == 1
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_only_pod_of_a_chart_gets_only_a_sleep(report_of, helm):
     write_chart({"lifecycle": {}, "affinity": {}}, container=PROBED | {"lifecycle": "=lifecycle"})
     report_of("chart")
@@ -80,7 +80,7 @@ def test_the_only_pod_of_a_chart_gets_only_a_sleep(report_of, helm):
     assert yaml.safe_load(NEW_VALUES.read_text()).keys() == {"lifecycle"}
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_values_file_that_conflicts_with_the_new_one_is_named(report_of, helm):
     write_chart({"lifecycle": {}, "affinity": {}}, container=PROBED | {"lifecycle": "=lifecycle"})
     guard = '{{ if and .Values.drain .Values.lifecycle }}{{ fail "choose one" }}{{ end }}'
@@ -90,7 +90,7 @@ def test_a_values_file_that_conflicts_with_the_new_one_is_named(report_of, helm)
     assert "does not render if you combine it with: chart/ci/drain-values.yaml\n" in output
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_chart_with_an_unread_dependency_is_left_out_of_the_patch(report_of, helm):
     write_chart({"lifecycle": {}, "affinity": {}}, container=PROBED | {"lifecycle": "=lifecycle"})
     remote = "dependencies: [{name: db, version: 1.0.0, repository: 'https://example.com'}]"
@@ -105,7 +105,7 @@ def test_a_chart_with_an_unread_dependency_is_left_out_of_the_patch(report_of, h
     assert NEW_VALUES.name in Path("traces/fixes.patch").read_text()
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_change_that_gains_nothing_is_left_out(report_of, monkeypatch):
     write({"app.yaml": as_yaml([small.workload(PROBED), small.service()])})
     useless = Edit("Deployment default/web", "spec.revisionHistoryLimit", 3)
@@ -128,7 +128,7 @@ def test_a_generated_file_gets_no_patch_and_one_line(report_of):
     assert not Path("traces/fixes.patch").exists()
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_new_budget_follows_the_namespace_of_the_command(report_of):
     write({"app.yaml": as_yaml([small.workload(PROBED, replicas=2), small.service()])})
     report_of("app.yaml", "-n", "shop", "--no-timelines", "--no-questions")
@@ -170,7 +170,7 @@ def write_overlays(prod, dev):
         write({f"{name}/a.yaml": as_yaml([obj])})
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_an_overlay_that_was_not_checked_is_tried_too(kustomize):
     quota = small.obj("ResourceQuota", "pods", spec={"hard": {"pods": "3"}})
     write_overlays(small.obj("ConfigMap", "settings"), quota)
@@ -178,7 +178,7 @@ def test_an_overlay_that_was_not_checked_is_tried_too(kustomize):
     assert not found["Deployment prod/web"] and "rollout-stuck" in found["Deployment dev/web"]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_spread_over_zones_must_not_reach_an_overlay_without_any(kustomize):
     balancer = small.service("public", {"app": "web"})
     balancer["metadata"]["annotations"] = {"networking.gke.io/load-balancer-type": "Internal"}
@@ -187,7 +187,7 @@ def test_a_spread_over_zones_must_not_reach_an_overlay_without_any(kustomize):
     assert found["Deployment dev/web"] == "dev may have no zones"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_changed_defaults_are_tried_with_the_charts_test_values(helm):
     write_chart({"replicas": 1, "affinity": {}}, replicas="=replicas", others=())
     quota = as_yaml([small.obj("ResourceQuota", "pods", spec={"hard": {"pods": "2"}})])
@@ -197,7 +197,7 @@ def test_changed_defaults_are_tried_with_the_charts_test_values(helm):
     assert "rollout-stuck" in found["Deployment default/web"]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_job_with_a_services_labels_withdraws_only_that_budget(report_of):
     api = small.workload(PROBED, name="api", replicas=2), small.service("api", {"app": "api"})
     web = small.workload(PROBED, replicas=2), SERVICE, small.job(app="web")

@@ -38,7 +38,7 @@ def test_development_is_recognised_by_a_whole_name(path, expected):
     assert is_development_path(path) is expected
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_budget_goes_into_production_and_not_into_development(report_of, kustomize):
     write({"base/web.yaml": WEB, "base/kustomization.yaml": "resources: [web.yaml]\n"})
     write({f"{each}/kustomization.yaml": "resources:\n- ../base\n" for each in ("dev", "prod")})
@@ -47,7 +47,7 @@ def test_a_budget_goes_into_production_and_not_into_development(report_of, kusto
     assert "./dev/" not in PATCH.read_text()
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_values_for_development_are_patched_only_on_request(report_of, helm):
     write_chart({"replicas": 1, "affinity": {}}, replicas="=replicas")
     write({"chart/values-dev.yaml": "replicas: 1\n"})
@@ -59,7 +59,7 @@ def test_values_for_development_are_patched_only_on_request(report_of, helm):
     assert "+replicas: 2" in PATCH.read_text()
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_comment_against_a_second_replica_keeps_it_out_of_the_patch(report_of):
     write({"app.yaml": WEB.replace("replicas: 1", "replicas: 1  # must be 1: it sends mail")})
     output = report_of("app.yaml", "--no-timelines")

@@ -54,6 +54,7 @@ def test_a_single_pod_must_still_roll_out(quick):
     assert code == 1 and "[rollout-stuck]" in out
 
 
+@pytest.mark.costly
 def test_many_single_pods_get_no_row_no_faults_and_no_patch(quick, tmp_path):
     write_files("".join(SINGLE.replace("shop", f"shop{n}") for n in range(12)))
     code, out = quick("--summary=summary.md", "--linters")
@@ -97,6 +98,7 @@ def test_other_services_are_simulated_before_the_single_pods(text):
     assert {each.service for each in survey.answers if each.assumed} == {SHOP}
 
 
+@pytest.mark.costly
 def test_the_gate_still_sees_a_service_that_loses_its_second_pod(quick):
     git("init", "-b", "main")
     commit(shop() + SERVICE)
@@ -106,6 +108,7 @@ def test_the_gate_still_sees_a_service_that_loses_its_second_pod(quick):
     assert "--quick left out fault injection" in out
 
 
+@pytest.mark.costly
 def test_a_single_pod_that_an_upgrade_changes_is_not_left_out(quick):
     old = SINGLE + SINGLE.replace("shop", "cart")
     write_files({"old.yaml": old, "k8s/all.yaml": old.replace("cart:1", "cart:2")})

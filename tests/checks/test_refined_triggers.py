@@ -313,6 +313,7 @@ REFINED = [
 ]
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(("type_id", "old", "new", "trigger", "earlier"), REFINED)
 @pytest.mark.usefixtures("only_type")
 def test_second_cause_is_new_unless_an_earlier_entry_covers_it(
@@ -344,6 +345,7 @@ def test_objects_do_not_share_their_triggers():
     ]
 
 
+@pytest.mark.costly
 def test_closed_port_under_one_policy_is_not_accepted_for_another(check):
     def closed_by(**ports):
         """Each port reaches one workload, whose policy closes it."""
@@ -367,6 +369,7 @@ def test_closed_port_under_one_policy_is_not_accepted_for_another(check):
     assert len(triggers_of("service-unreachable", check(closed_by(a=82, b=81)))) == 2
 
 
+@pytest.mark.costly
 def test_accepted_error_hides_no_warning_and_a_warning_in_the_base_no_error(check, monkeypatch):
     leave_out(monkeypatch, QUESTIONS)
 
@@ -384,12 +387,14 @@ def test_accepted_error_hides_no_warning_and_a_warning_in_the_base_no_error(chec
     assert triggers_of(dns, check([*common, b])) == ["Deployment default/b"]
 
 
+@pytest.mark.costly
 def test_new_first_workload_of_a_merged_finding_changes_no_other_id(check):
     check(served(), "--write-accepted")
     (found,) = (e for e in check([*served(), *served("api")]) if "drops" in e["id"])
     assert (found["about"], found["also_affects"]) == ("Service default/api", [])
 
 
+@pytest.mark.costly
 def test_replica_counts_change_no_id_of_workloads_that_share_a_shortage(check):
     def competing(**replicas):
         return [
@@ -415,6 +420,7 @@ def test_cause_without_a_name_accepts_no_other(check):
     assert triggers_of("pod-churn", check([A, pinned])) == ["other"]
 
 
+@pytest.mark.costly
 def test_overlapping_budgets_hide_no_other_stuck_drain(check):
     second = budget(maxUnavailable=1) | {"metadata": {"name": "second"}}
     overlapping = [workload(replicas=2), budget(maxUnavailable=1), second]
@@ -422,6 +428,7 @@ def test_overlapping_budgets_hide_no_other_stuck_drain(check):
     assert triggers_of("drain-stuck", check([A, B, *full, *overlapping])) == [""]
 
 
+@pytest.mark.costly
 def test_starved_workload_has_a_trigger_for_each_cron_job_and_resource(check, capsys, monkeypatch):
     leave_out(monkeypatch, QUESTIONS)
 
@@ -446,6 +453,7 @@ def test_restart_by_a_probe_has_its_own_trigger():
     assert found["containers-killed"].triggers == {"container main probe"}
 
 
+@pytest.mark.costly
 def test_cron_job_outside_the_namespace_takes_no_quota(check, capsys, monkeypatch):
     leave_out(monkeypatch, QUESTIONS)
     (report,) = cron_job("0 * * * *", "sleep 14400", "200m")
@@ -478,6 +486,7 @@ def test_renamed_container_is_no_new_finding_but_a_replaced_one_is(check, type_i
     assert triggers_of(type_id, check(renamed.replace("main:2", "proxy:1"), "--base=main"))
 
 
+@pytest.mark.costly
 def test_renamed_container_hides_no_added_one(check):
     git("init", "-b", "main")
     commit({"all.yaml": as_text(privileged("a"))})
@@ -486,6 +495,7 @@ def test_renamed_container_hides_no_added_one(check):
     assert found["story"][-1].endswith("but not: privileged in container b")
 
 
+@pytest.mark.costly
 def test_drain_that_fails_for_another_reason_is_another_finding(check, monkeypatch, results):
     explain = diagnosis._explain_unschedulable
 

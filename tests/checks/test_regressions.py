@@ -236,7 +236,7 @@ def test_a_renamed_service_is_compared_with_its_old_row():
     assert row.cells[0].text == "survives → down 40 s"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_worse_cell_is_a_warning_with_its_cause(gate, tmp_path):
     code, out = gate(resilient_app(), resilient_app(replicas=1), "--strict", "--summary=summary.md")
     assert code == 1 and out.splitlines()[-1].startswith("no new errors, 1 new warning")
@@ -247,7 +247,7 @@ def test_a_worse_cell_is_a_warning_with_its_cause(gate, tmp_path):
     assert "| **survives → down 7 min** |" in shown and "- Compared with: main" in folded
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_regression_fails_only_a_strict_gate_and_is_accepted_by_question(gate):
     old, new = app(), app(fields={"readinessProbe": GRACEFUL["readinessProbe"]})
     code, out = gate(old, new, "--format=json")
@@ -271,7 +271,7 @@ def with_image(objects, image):
     return objects
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_newly_certain_outage_in_a_rollout_is_an_error_in_every_format(gate, monkeypatch):
     versions = app(), app(fields={})
     code, out = gate(*versions)
@@ -298,7 +298,7 @@ def reports_of(gate, versions, expected_code):
     }
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_newly_undecided_cell_leaves_every_format_undecided(gate, monkeypatch):
     commit({".wavetank.yaml": "accept: [rollout-blocked-by-volume, pvc-shared-across-nodes]"})
     versions = app(), sharing_a_single_node_volume()
@@ -318,7 +318,7 @@ def sharing_a_single_node_volume():
     return [*app(fields=mounts, volumes=volumes), obj("PersistentVolumeClaim", "data", spec=CLAIM)]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("old", "new", "expected_code"),
     [
@@ -338,7 +338,7 @@ def test_only_a_service_of_the_base_can_get_a_new_outage(
     assert "down " in out
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("flag", "expected_code"),
     [
@@ -363,7 +363,7 @@ def test_an_accepted_rollout_outage_leaves_a_warning(gate, monkeypatch, flags, e
     assert code == expected_code and "Warning: Change reduces availability" in out
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_an_outage_that_becomes_certain_fails_a_strict_gate(gate, monkeypatch):
     ask_only(monkeypatch, Question.NODE_LOSS)
     code, out = gate(app(replicas=4), app(replicas=1), "--strict", "--format=json")
@@ -374,7 +374,7 @@ def test_an_outage_that_becomes_certain_fails_a_strict_gate(gate, monkeypatch):
     assert (cell["base"]["certain"], cell["base"]["condition"]) == (False, "on one node")
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_fewer_replicas_that_now_fit_on_one_generated_node_are_no_regression():
     def table(replicas):
         objects = app(replicas=replicas, fields=GRACEFUL | {"cpu": "450m"})
@@ -405,7 +405,7 @@ def drain_with_shared_claim(replicas, mode):
     return answer
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("replicas", "mode", "condition"),
     [(2, "Many", "on one node"), (1, "Once", ""), (1, "Many", "at HPA minimum")],
@@ -420,13 +420,13 @@ def test_a_pod_that_cannot_attach_its_volume_is_not_simulated_without_it():
     assert drain_with_shared_claim(2, "Once").undecided == "its pods do not become ready"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_an_improvement_passes_a_strict_gate(gate):
     code, out = gate(app(replicas=1, fields={}), app(replicas=1), "--strict")
     assert code == 0 and "→ survives" in out and REGRESSION not in out
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("changed", "asked"), [(app(replicas=1, fields={}), ["web"]), (app(), ["api", "web"])]
 )

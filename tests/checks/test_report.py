@@ -36,7 +36,7 @@ def workload_with_service(name, *containers, **spec):
     return [workload(*containers, name=name, **spec), service(name, {"app": name})]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_notes_name_their_workloads_and_agree_with_the_summary(check):
     init = {"initContainers": [container("init", image="example/main:1")]}
     database = workload_with_service("db", kind="StatefulSet", pod=init)

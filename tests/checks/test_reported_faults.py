@@ -73,21 +73,21 @@ def check(capsys, monkeypatch):
     return run
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("name", ERRORS)
 def test_a_certain_failure_is_one_error(check, name):
     code, found = check(name, "--quick", "--no-questions")  # no error may need the table or faults
     assert (code, found["wrong"]) == (1, [ERRORS[name]])
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("name", WARNINGS)
 def test_a_likely_failure_is_one_warning(check, name):
     code, found = check(name)
     assert (code, found["warning"]) == (0, [WARNINGS[name]])
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("name", [*CORRECT, *TWINS])
 def test_correct_manifests_have_only_the_notes_of_unspread_replicas(check, name):
     code, found = check(name)
@@ -95,7 +95,7 @@ def test_correct_manifests_have_only_the_notes_of_unspread_replicas(check, name)
     assert (code, found) == (0, {})
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("name", ["chart-advice-leads-in-a-circle", "chart-spare-budget"])
 def test_routine_findings_are_notes(check, name):
     code, found = check(name)

@@ -201,7 +201,7 @@ def test_harmless_manifest_is_not_reported(what: str) -> None:
     )
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_clients_of_a_headless_service_choose_their_pod() -> None:
     headless = SERVICE.replace("spec: {", "spec: {clusterIP: None, ")
     assert not list(
@@ -214,7 +214,7 @@ def test_states_and_traces_omit_secret_values() -> None:
     assert (dict(secret.data), dict(secret.rest)) == ({"password": "e30="}, {})
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_pod_churn_is_reported_without_hiding_other_findings() -> None:
     pinned = shop("replicas: 1", "nodeName: w1", "resources: {requests: {cpu: 5}}")
     _, config = read(nodes(4, 4) + pinned.replace("shop", "big") + shop("replicas: 1") + SERVICE)
@@ -252,7 +252,7 @@ def test_a_manifest_with_braces_in_a_text_is_no_template(tmp_path) -> None:
     assert len(read_manifests([str(tmp_path)]).objects) == 1
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_warning_fails_the_check_with_strict(tmp_path) -> None:
     (tmp_path / "shop.yaml").write_text(shop("paused: true"))
     assert main(["check", str(tmp_path), "--steps", "1", "--no-save", "--strict"]) == 1

@@ -9,7 +9,7 @@ from wavetank.checks.entry_point import check
 from wavetank.checks.hunt_options import HuntOptions
 from wavetank.core.variants.restrictions import Restrictions
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.costly
 
 WEB = """
 apiVersion: apps/v1

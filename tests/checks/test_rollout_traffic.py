@@ -50,6 +50,7 @@ def untraced_findings(manifests):
     return list(check_rollout_traffic(manifests, config, needs_trace=lambda finding: False))
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("command", "advice"),
     [
@@ -71,6 +72,7 @@ def test_a_hook_is_read_with_its_config_map(tmp_path, command, advice):
     assert [advice in each.suggestion for each in causes] == [True] * bool(advice)
 
 
+@pytest.mark.costly
 def test_pods_that_stop_immediately_drop_requests(tmp_path: Path) -> None:
     path = tmp_path / "shop.yaml"
     path.write_text(SERVED.format(name="web") + SERVED.format(name="api"))
@@ -109,6 +111,7 @@ def test_suggestion_names_the_missing_setting(tmp_path: Path, container, pod, su
     assert causes[0].suggestion.startswith(suggestion)
 
 
+@pytest.mark.costly
 def test_pods_ready_before_they_listen_drop_requests(tmp_path: Path) -> None:
     path = tmp_path / "shop.yaml"
     careful = shop(container="lifecycle: {preStop: {sleep: {seconds: 5}}}")
@@ -125,6 +128,7 @@ def test_rollout_outage_is_not_also_a_traffic_finding(tmp_path: Path) -> None:
     assert not untraced_findings(manifests)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(("seconds", "is_found"), [(1, True), (2, True), (3, False)])
 def test_pre_stop_sleep_must_outlast_the_endpoint_lag(tmp_path: Path, seconds, is_found) -> None:
     path = tmp_path / "shop.yaml"
@@ -135,6 +139,7 @@ def test_pre_stop_sleep_must_outlast_the_endpoint_lag(tmp_path: Path, seconds, i
     assert [each.suggestion[:26] for each in causes] == ["lengthen the preStop sleep"] * is_found
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("sleep", "grace", "is_found"), [(0, 30, True), (10, 30, True), (30, 30, True), (35, 60, False)]
 )
@@ -147,6 +152,7 @@ def test_a_hook_must_outlast_a_local_load_balancer(tmp_path, sleep, grace, is_fo
     assert [advice in each.suggestion for each in findings] == [True] * is_found
 
 
+@pytest.mark.costly
 def test_the_advice_outlasts_a_classic_aws_load_balancer(tmp_path):
     documents = on_aws(balanced(35), internal="true")
     manifests = read_manifests([str(write(tmp_path, documents))])
@@ -154,6 +160,7 @@ def test_the_advice_outlasts_a_classic_aws_load_balancer(tmp_path):
     assert "sleep of 65 seconds, and set terminationGracePeriodSeconds: 90" in finding.suggestion
 
 
+@pytest.mark.costly
 def test_the_trace_has_only_the_config_maps_that_a_hook_may_read(tmp_path):
     hook = 'lifecycle: {preStop: {exec: {command: [sh, -c, "sleep $DELAY"]}}}'
     fields = f"{hook}\n          envFrom: [{{configMapRef: {{name: c}}}}]\n          image:"
@@ -168,6 +175,7 @@ def test_the_trace_has_only_the_config_maps_that_a_hook_may_read(tmp_path):
     assert [each.metadata.name for each in objects if each.kind == "ConfigMap"] == ["c"]
 
 
+@pytest.mark.costly
 def test_the_assumed_start_up_does_not_fail_a_post_start_request(tmp_path):
     fields = "lifecycle: {postStart: {httpGet: {port: 8080}}}\n          image:"
     (path := tmp_path / "shop.yaml").write_text(SERVED.format(name="web").replace("image:", fields))
@@ -194,6 +202,7 @@ def graded(objects):
     return [downgrade_if_routine(each, manifests) for each in found]
 
 
+@pytest.mark.costly
 def test_an_exposed_service_gets_a_warning_that_names_its_container():
     (finding,) = graded([*with_exporter(), ingress()])
     assert (finding.weight, finding.about) == (Severity.WARNING, "Service default/web")
@@ -201,6 +210,7 @@ def test_an_exposed_service_gets_a_warning_that_names_its_container():
     assert finding.former_id == FormerId("Service default/web-metrics", "early exit")
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     "objects",
     [
@@ -214,6 +224,7 @@ def test_other_dropped_requests_are_a_note(objects):
     assert [each.weight for each in graded(objects)] == [Severity.NOTE]
 
 
+@pytest.mark.costly
 def test_a_hook_that_cannot_be_read_is_a_note_until_its_time_is_declared():
     hook = {"exec": {"command": ["server", "quit", "--wait=15"]}}
     (finding,) = graded([*with_exporter(hook)[::2], ingress()])

@@ -240,6 +240,7 @@ spec:
 """
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("named", ["", "storageClassName: gp2,", "storageClassName: fast,"])
 def test_storage_class_absent_from_manifests_is_assumed_to_exist(tmp_path, named) -> None:
     assert not simulate_manifest_operations(tmp_path, CLAIMS % named).outcomes

@@ -8,7 +8,7 @@ from wavetank.engine.answers import Question
 from wavetank.engine.operations.plans import OperationKind
 from wavetank.manifests import read_manifests
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.costly
 
 NODE = """
 apiVersion: v1

@@ -43,7 +43,7 @@ INPUTS = {
 }
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("name", INPUTS)
 def test_check_does_not_depend_on_message_text(name, scramble, tmp_path):
     def results(tag):  # another image, so that no cached run is reused

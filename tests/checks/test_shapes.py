@@ -43,7 +43,7 @@ def test_which_workloads_are_rolled_out(first, second, rolled_out):
     assert rollouts == [f"default/{name}" for name in rolled_out]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_failed_rollout_is_tried_for_each_workload_of_its_shape():
     text = shop("strategy: {type: Recreate}") + SERVICE
     result = simulate_operations(config_of(text, text), None, lambda progress: None)

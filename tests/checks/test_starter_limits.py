@@ -12,7 +12,7 @@ from tests.checks.written_tests import failed_check, load, marks_of
 from tests.support.apart import run_pytest_in_fork
 from tests.support.paths import ROOT
 
-pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("only_core")]
+pytestmark = [pytest.mark.costly, pytest.mark.usefixtures("only_core")]
 
 SLOW = {"readinessProbe": GRACEFUL["readinessProbe"] | {"initialDelaySeconds": 900}}
 

@@ -159,7 +159,7 @@ def test_hook_cannot_use_objects_installed_after_it() -> None:
     )
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_finding_can_be_accepted(tmp_path, capsys) -> None:
     (tmp_path / "a.yaml").write_text(shop() + SERVICE.replace("app: shop", "app: shoe"))
     command = ["check", str(tmp_path), "--steps", "1", "--no-save", "--accept"]
@@ -168,7 +168,7 @@ def test_a_finding_can_be_accepted(tmp_path, capsys) -> None:
     assert "0 findings" in capsys.readouterr().err
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_pods_that_end_while_the_cluster_warms_up_are_no_false_count(tmp_path) -> None:
     (tmp_path / "a.yaml").write_text(job("completions: 6,"))
     assert main(["check", str(tmp_path), "--start-converged", "--steps", "200", "--no-save"]) == 0

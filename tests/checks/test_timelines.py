@@ -54,6 +54,7 @@ def command(capsys, *flags):
     return code, capsys.readouterr().out
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("name", CASES)
 @pytest.mark.usefixtures("no_requests_or_faults")
 def test_fault_is_reported_with_its_cause(name):
@@ -63,6 +64,7 @@ def test_fault_is_reported_with_its_cause(name):
     assert case.cause in " ".join(finding.story)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("name", CASES)
 def test_corrected_twin_is_silent_after_all_its_timelines(name):
     result = checked(CASES[name].manifests(True), questions=True)
@@ -72,6 +74,7 @@ def test_corrected_twin_is_silent_after_all_its_timelines(name):
     assert Omission.LIMIT not in dict(result.timelines.omitted)
 
 
+@pytest.mark.costly
 @pytest.mark.usefixtures("no_requests_or_faults")
 def test_parallel_rollout_waits_if_the_cluster_has_the_feature_gate():
     with override_feature_gates("MaxUnavailableStatefulSet=true"):
@@ -80,6 +83,7 @@ def test_parallel_rollout_waits_if_the_cluster_has_the_feature_gate():
     assert not timeline_findings(result)
 
 
+@pytest.mark.costly
 @pytest.mark.usefixtures("no_requests_or_faults")
 def test_saved_trace_replays(capsys, tmp_path):
     write_files(PARALLEL)
@@ -89,6 +93,7 @@ def test_saved_trace_replays(capsys, tmp_path):
     assert "db-1 was its last ready pod" in capsys.readouterr().out
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("name", ["text", "json", "sarif", "junit", "markdown"])
 @pytest.mark.usefixtures("no_requests_or_faults")
 def test_every_format_says_what_was_played_and_left_out(capsys, name):
@@ -124,23 +129,27 @@ def compare(capsys, old, new):
     return code, found, data["operation_timelines"]["workloads"]
 
 
+@pytest.mark.costly
 def test_base_plays_only_the_touched_workloads(capsys):
     other = server("web", replicas=3)
     _, found, played = compare(capsys, other, [*other, *PARALLEL])
     assert (found, played) == ([OUTAGE], ["StatefulSet default/db"])
 
 
+@pytest.mark.costly
 def test_base_does_not_report_an_old_finding(capsys):
     larger = server("db", "StatefulSet", cpu="200m", podManagementPolicy="Parallel")
     assert compare(capsys, PARALLEL, larger) == (0, [], ["StatefulSet default/db"])
 
 
+@pytest.mark.costly
 def test_base_fails_on_a_cron_job_that_now_fills_the_quota(capsys):
     case = CASES["hourly Jobs fill a CPU quota"]
     code, found, _ = compare(capsys, case.manifests(True), case.manifests(False))
     assert (code, found) == (1, [case.finding])
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(("kind", "replicas"), [("DaemonSet", 0), ("Deployment", 2)])
 @pytest.mark.usefixtures("no_requests_or_faults")
 def test_timelines_begin_after_min_ready_seconds(kind, replicas):

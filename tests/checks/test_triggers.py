@@ -236,6 +236,7 @@ def triggers_of(type_id, causes):
     return [each["trigger"] for each in causes if each["id"] == type_id]
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(("type_id", "old", "new", "trigger"), CASES, ids=[e[0] for e in CASES])
 @pytest.mark.usefixtures("only_type")
 def test_another_cause_is_not_accepted(check, type_id, old, new, trigger):
@@ -245,6 +246,7 @@ def test_another_cause_is_not_accepted(check, type_id, old, new, trigger):
     assert triggers_of(type_id, check(new)) == [trigger]
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("version", ["", "version: 2\n"])
 def test_entry_of_an_earlier_version_accepts_every_trigger(check, version):
     entry = "accept: [{id: liveness-probe-missing, object: Deployment default/web}]"
@@ -259,6 +261,7 @@ def test_trigger_that_the_base_lacks_is_named(check):
     assert "but not: Deployment default/b" in json.dumps(found)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("build", [sharing, on_host, closed, calling])
 def test_fixing_the_first_of_two_ports_is_no_new_finding(check, build):
     git("init", "-b", "main")
@@ -266,6 +269,7 @@ def test_fixing_the_first_of_two_ports_is_no_new_finding(check, build):
     assert not check(build(82), "--base=main")
 
 
+@pytest.mark.costly
 def test_wrong_port_of_one_caller_is_not_accepted_for_another(check, monkeypatch):
     leave_out(monkeypatch, QUESTIONS)
 
@@ -347,6 +351,7 @@ SHORTAGES = [
 ]
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(("type_id", "inputs", "form", "general"), SHORTAGES)
 @pytest.mark.usefixtures("only_type")
 def test_each_lacking_resource_is_a_trigger(check, type_id, inputs, form, general):
@@ -363,6 +368,7 @@ def test_each_lacking_resource_is_a_trigger(check, type_id, inputs, form, genera
     assert not triggers_of(type_id, check(lacks_both))
 
 
+@pytest.mark.costly
 def test_amounts_seeds_and_unrelated_objects_change_no_trigger(check):
     tainted = node("c", "64", taints=[{"key": "gpu", "effect": "NoSchedule"}])
     check([A, B, sized("1500m", replicas=2)], "--write-accepted")
@@ -370,6 +376,7 @@ def test_amounts_seeds_and_unrelated_objects_change_no_trigger(check):
     assert not check(changed, "--seed=7")
 
 
+@pytest.mark.costly
 def test_added_node_that_is_too_small_is_no_new_finding(check):
     check([A, sized("3")], "--write-accepted")
     small = node("b", "4")
@@ -400,12 +407,14 @@ def test_later_drain_adds_its_own_trigger(check):
     assert triggers_of("drain-unschedulable", found) == ["scheduling cpu, scheduling memory"]
 
 
+@pytest.mark.costly
 def test_surge_pod_without_a_node_hides_no_quota(check):
     check([A, LARGE], "--write-accepted")
     assert triggers_of("rollout-stuck", check([A, LARGE, ONE_POD])) == ["quota pods"]
     assert not check([A, LARGE, ONE_POD], f"--accept=rollout-stuck={WEB}#scheduling")
 
 
+@pytest.mark.costly
 def test_stalled_upgrade_names_the_resource(check):
     git("init", "-b", "main")
     commit({"all.yaml": as_text([A, sized("1500m")])})
@@ -413,6 +422,7 @@ def test_stalled_upgrade_names_the_resource(check):
     assert triggers_of("upgrade-stalls", found) == ["scheduling cpu"]
 
 
+@pytest.mark.costly
 def test_stuck_pair_of_operations_names_the_resource(check, capsys):
     scaler = SCALER | {"apiVersion": "autoscaling/v2"}
     web = sized(replicas=2, strategy={"rollingUpdate": {"maxUnavailable": 0}})

@@ -187,7 +187,7 @@ IMMEDIATE = {"volumeBindingMode": "Immediate"}
 TEMPLATE = {"metadata": {"name": "data"}, "spec": claim(storageClassName="near")["spec"]}
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     "objects",
     [
@@ -244,7 +244,7 @@ DISK = obj(
 )
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("used_as", "mode", "storage", "is_blocked"),
     [
@@ -316,7 +316,7 @@ def repository(tmp_path, monkeypatch):
     return tmp_path
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_sample_does_not_fail_a_repository(repository, capsys):
     write(repository / "deploy/app.yaml", workload(container()))
     ledger = custom("Ledger", "books", image="ledger:1"), budget("books", maxUnavailable=1)
@@ -327,13 +327,13 @@ def test_sample_does_not_fail_a_repository(repository, capsys):
     assert check("examples/basic", capsys)[0] == 1
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_samples_are_judged_if_the_repository_has_nothing_else(repository, capsys):
     write(repository / "examples/other/app.yaml", workload())
     assert check(".", capsys)[0] == 1
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_sample_that_is_deployed_is_judged(repository, capsys):
     write(repository / "deploy/app.yaml", workload())
     for folder, resource in (("examples/basic", "app.yaml"), ("prod", "../examples/basic")):
@@ -344,7 +344,7 @@ def test_sample_that_is_deployed_is_judged(repository, capsys):
     assert check(".", capsys)[0] == 1
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_change_that_breaks_a_sample_fails(repository, capsys):
     write(repository / "deploy/app.yaml", workload())
     write(repository / "examples/basic/app.yaml", workload(name="demo"))
@@ -403,7 +403,7 @@ def test_a_port_that_is_only_declared_twice(first, second):
     assert severity("container-port-conflict", pod) == "note"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_scale_down_is_no_outage_of_a_service_for_one_pod(tmp_path, capsys):
     member = service(selector={"statefulset.kubernetes.io/pod-name": "web-1"})
     path = write(tmp_path / "app.yaml", workload(kind="StatefulSet", replicas=2), member)

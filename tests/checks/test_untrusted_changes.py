@@ -64,7 +64,7 @@ DEPLOYERS = {
 }
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("flags", [(), ("--base=main",)], ids=["whole", "base"])
 @pytest.mark.parametrize("target", ["../../out/a.yaml", "../../out", "../.git/a.yaml"])
 @pytest.mark.parametrize("deployer", DEPLOYERS)
@@ -75,7 +75,7 @@ def test_link_to_the_outside_is_not_read(check, deployer, target, flags):
     assert code in (2, 3) and "outside the repository" in text and MARK not in text
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     "links",
     [
@@ -165,7 +165,7 @@ def test_configuration_may_not_name_or_be_an_outside_file(check, setting, flags)
     assert code == 2 and "outside the repository" in text and MARK not in text
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @needs_helm
 def test_users_own_configuration_and_values_may_be_outside(check):
     write_files(PRINTS_VALUES | {"../ci.yaml": "version: 2\nvalues: {shop/chart: [out/a.yaml]}"})
@@ -213,7 +213,7 @@ def test_new_setting_is_shown_and_not_applied(check, shown, name):
     assert code == 1 and f"new, and not in effect: {shown}" in text and "merge these first" in text
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_new_annotation_is_shown_in_every_format_and_not_applied(check):
     commit({})
     write_files({"k8s/lost.yaml": ANNOTATED})
@@ -307,7 +307,7 @@ def test_headline_names_an_unchecked_part(check, change, part):
     assert code == 0 and f"but the change to {part} was not checked" in text.splitlines()[-1]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @needs_helm
 @pytest.mark.parametrize(
     "change",
@@ -342,7 +342,7 @@ WEB = {
 }
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @needs_helm
 @pytest.mark.parametrize(("defaults", "expected"), [("app: shpo", 1), ("app: shop", 0), ("{}", 0)])
 def test_new_production_values_do_not_replace_the_defaults(check, defaults, expected):

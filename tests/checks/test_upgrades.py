@@ -319,7 +319,7 @@ def test_a_version_in_a_selector_is_a_warning(labels, warns, tmp_path):
     assert len(found) == 2 * warns
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_leftover_cluster_objects_are_not_reported_as_missing(tmp_path):
     old = [
         workload(meta=RELEASE),
@@ -335,7 +335,7 @@ def test_leftover_cluster_objects_are_not_reported_as_missing(tmp_path):
     assert [each.story for each in checked.causes] == []
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_command_names_the_line_of_the_field(tmp_path, capsys):
     old, new = (write(tmp_path, *each) for each in zip("ab", FAULTS["selector"], strict=False))
     assert main(["check", new, "--from", old, "--steps", "1", "--no-save"]) == 1

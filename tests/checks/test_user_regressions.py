@@ -176,7 +176,7 @@ def test_empty_input_is_bad_input(command: str, name: str) -> None:
     assert main([command, str(FOUND / f"{name}.yaml")]) == 2
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_statefulset_and_daemonset_pods_are_checked(capsys) -> None:
     path = str(FOUND / "58_only_statefulset_and_daemonset.yaml")
     nodes = str(ROOT / "examples" / "port" / "ships.yaml")
@@ -210,7 +210,7 @@ def test_only_unsimulated_kinds_is_not_a_pass(capsys, name, kind) -> None:
     assert f"only kinds that are not simulated: {kind}" in capsys.readouterr().err
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_unknown_custom_resource_leaves_the_check_undecided(capsys) -> None:
     path = str(FOUND / "report-custom-resource-and-operator.yaml")
     assert main(["check", path, "--steps", "100", "--no-save"]) == 3
@@ -256,7 +256,7 @@ OLD = """{apiVersion: apps.openshift.io/v1, kind: DeploymentConfig, metadata: {n
   spec: {template: {spec: {containers: [{name: web, image: web}]}}}}"""
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_hunt_refuses_a_billion_pods_and_reports_generated_nodes(tmp_path: Path, capsys) -> None:
     assert main(["hunt", "--model", str(FOUND / "15_replicas_huge.yaml")]) == 2
     assert "the limit is 3,000" in capsys.readouterr().err
@@ -271,7 +271,7 @@ def test_hunt_refuses_a_billion_pods_and_reports_generated_nodes(tmp_path: Path,
     assert "Some manifests were not simulated" in output.out
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_time_budget_bounds_the_whole_check(tmp_path: Path, timed_steps) -> None:
     large = (FOUND / "15_replicas_huge.yaml").read_text().replace("1000000000", "900")
     path = tmp_path / "large.yaml"

@@ -275,6 +275,7 @@ def names_of(used):
     return {name for name, each in vars(remedies).items() if any(each is e for e in used)}
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("name", CASES)
 def test_a_verified_fix_passes_the_gate(name, try_only):
     objects, type_id, expected = CASES[name]
@@ -287,6 +288,7 @@ def test_a_verified_fix_passes_the_gate(name, try_only):
     assert names_of([each.remedy for each in finding.planned.candidate]) == set(expected.split())
 
 
+@pytest.mark.costly
 def test_a_fix_that_stops_the_only_pod_is_suggested_but_not_verified(try_only):
     try_only("rollout-stuck")
     finding = finding_of(check_objects(application(quota(1)), questions=False), "rollout-stuck")
@@ -294,6 +296,7 @@ def test_a_fix_that_stops_the_only_pod_is_suggested_but_not_verified(try_only):
     assert not finding.verified
 
 
+@pytest.mark.costly
 def test_a_budget_that_blocks_the_drain_of_the_only_node_is_no_fix():
     checked = check_objects(application(small.node("only"), replicas=2), questions=False)
     finding = finding_of(checked, "drain-outage")
@@ -315,6 +318,7 @@ def deploy(objects):
     commit()
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("name", UPGRADES)
 def test_the_verified_fix_of_an_upgrade_passes_the_gate(name, try_only):
     old, new, type_id = UPGRADES[name]
@@ -329,6 +333,7 @@ def test_the_verified_fix_of_an_upgrade_passes_the_gate(name, try_only):
     assert gate_failures(fixed, **options) == []
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("objects", "type_id", "advice"),
     [
@@ -348,6 +353,7 @@ def test_a_fix_that_the_gate_refuses_is_not_verified(objects, type_id, advice, t
     assert harm_of(checked, finding, edits)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("old", "new", "type_id", "advice"),
     [

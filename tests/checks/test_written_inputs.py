@@ -48,6 +48,7 @@ def application(*containers, **spec):
     return as_text(objects)
 
 
+@pytest.mark.costly
 def test_a_written_test_has_the_inputs_of_check(tank_simulation):
     web = application(GATED, pod={"os": {"name": "linux"}}).replace("web:1", "web:${TAG}")
     write(
@@ -88,12 +89,14 @@ def test_rollout(tank_simulation):
 """
 
 
+@pytest.mark.costly
 def test_a_fix_has_a_diff_under_a_namespace(tmp_path):
     write({"k8s/app.yaml": APP, "test_app.py": FAILING_TEST})
     run_pytest_in_fork(tmp_path, "--tank-fix-seconds=3600").assert_outcomes(failed=1)
     assert "preStop" in Path("traces/fixes.patch").read_text()
 
 
+@pytest.mark.costly
 def test_a_test_that_cannot_be_written_leaves_no_file(monkeypatch, capsys):
     def fail(*_):
         raise OSError(errno.ENOSPC, "No space left on device")

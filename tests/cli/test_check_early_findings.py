@@ -40,6 +40,7 @@ def check(tmp_path, monkeypatch, capsys):
     return run
 
 
+@pytest.mark.costly
 def test_the_findings_of_all_environments_come_first_and_once(check):
     write_files(overlays(prod=PAUSED, staging=BLOCKED))
     code, before, after = check()
@@ -50,6 +51,7 @@ def test_the_findings_of_all_environments_come_first_and_once(check):
     assert after.splitlines()[-1].startswith("1 error, 1 warning")
 
 
+@pytest.mark.costly
 def test_a_gate_begins_with_only_the_new_findings(check):
     git("init", "-b", "main")
     commit(overlays(prod=PAUSED, staging=shop()))
@@ -66,6 +68,7 @@ def test_an_accepted_finding_is_not_printed_and_an_uncounted_one_is_named(check)
     assert "not counted, since the check ended early: deployment-paused" in after
 
 
+@pytest.mark.costly
 def test_the_early_result_changes_no_finding(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     write_files(overlays(prod=PAUSED, staging=BLOCKED))
@@ -85,6 +88,7 @@ def test_one_missing_object_is_explained_once(check):
     assert "also affects Ingress default/route1" in out and "route2" in out
 
 
+@pytest.mark.costly
 def test_the_assumptions_take_one_line(check):
     write_files(shop("replicas: 1") + SERVICE)
     *_, row, assumed, _ = check()[2].splitlines()

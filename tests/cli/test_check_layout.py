@@ -100,7 +100,7 @@ def test_a_log_keeps_each_cell_on_one_line(capsys):
     assert capsys.readouterr().out.count("survives → down 7 min") == len(Question)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_last_screen_has_the_table_and_the_verdict(terminal, check, tmp_path):
     terminal(70, 24)
     lines = STYLE.sub("", check()[1]).splitlines()
@@ -120,7 +120,7 @@ def test_a_tall_terminal_gets_no_long_diff(terminal, monkeypatch, capsys, is_sav
     assert capsys.readouterr().out.endswith(f"{last}\n")
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_an_interrupt_of_the_patch_keeps_the_report_and_its_exit_code(check, monkeypatch, tmp_path):
     def interrupt(*_):
         assert "down 7 min" in (tmp_path / "summary.md").read_text()

@@ -98,7 +98,7 @@ def test_listed_user_operations_are_accepted(model, output):
         assert cluster_config(config).user_operations == (USER_OPERATIONS[name],)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_listed_invariants_and_components_are_accepted(output):
     listing = output("invariants")
     names = re.findall(r"^  (\w+)", listing, re.MULTILINE)

@@ -139,14 +139,14 @@ def assert_spares_model_tests(loaded):
     assert sum(each.startswith("wavetank.invariants.kube.") for each in loaded) <= 20
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_passing_test_of_an_application_imports_no_add_on(project):
     loaded = run_machine(project, 'self.state.objects("Deployment")', 0)
     others = {each for each in loaded if add_on_of(each)}
     assert all(each.startswith("wavetank.invariants.reference") for each in others)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_replay_of_a_machine_imports_no_add_on(project):
     run_machine(project, 'self.state.serving_pods("web")', 1)
     (trace,) = project.glob("traces/*.json")
@@ -155,7 +155,7 @@ def test_the_replay_of_a_machine_imports_no_add_on(project):
     assert not loaded & {"wavetank.stateful.runner", "wavetank.manifests.repository.discovery"}
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_replay_of_a_custom_invariant_imports_no_add_on(project):
     (project / "claim.py").write_text(CLAIM)
     run_command(project, "hunt web.yaml --with claim.py --steps 2000", 1)
@@ -164,7 +164,7 @@ def test_the_replay_of_a_custom_invariant_imports_no_add_on(project):
     assert_spares_model_tests(loaded)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_check_imports_no_other_add_on_than_the_reference_checks_that_it_runs(project):
     loaded = run_command(project, "check web.yaml --no-save", 0)
     others = {each for each in loaded if add_on_of(each) not in (None, CHECK)}

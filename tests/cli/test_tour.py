@@ -6,7 +6,7 @@ from tests.docs.output import assert_documented
 from wavetank.cli import main, tour
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_tour_begins_with_the_whole_stack_and_describes_its_findings(capsys, monkeypatch, tmp_path):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(tour, "_baseline_hunts", lambda seed: [])

@@ -30,7 +30,7 @@ def module_name(path):
     )
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_every_module_imports():
     names = [module_name(path) for path in BENCHMARKS.rglob("*.py") if path.stem != "__init__"]
     assert names

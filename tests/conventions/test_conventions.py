@@ -7,7 +7,7 @@ import pytest
 from tests.conventions.sources import TEXTS, ast_nodes, parsed_module
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_every_file_has_a_module_docstring() -> None:
     silent = [name for name in TEXTS if not ast.get_docstring(parsed_module(name))]
     assert not silent, f"no docstring: {silent}"
@@ -17,7 +17,7 @@ def test_no_module_is_named_util_helper_or_common() -> None:
     assert not [name for name in TEXTS if any(w in name for w in ("util", "helper", "common"))]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_model_never_iterates_over_an_unordered_set() -> None:
     """A set literal or call as the iterable of a loop differs between hash seeds."""
     found = []
@@ -37,7 +37,7 @@ def test_the_model_never_iterates_over_an_unordered_set() -> None:
     assert not found, f"sort it first: {found}"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_private_names_stay_in_their_file() -> None:
     """What begins with an underscore is nobody else's to import."""
     found = [
@@ -60,7 +60,7 @@ def test_only_packages_define_dunder_all() -> None:
     assert not found, f"no list of names: {found}"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_only_the_command_line_prints() -> None:
     """What is found is a value; only the command line writes it to a terminal.
 

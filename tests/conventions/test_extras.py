@@ -18,7 +18,7 @@ FILES = {
 }
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_only_a_missing_package_of_an_extra_skips_a_test(tmp_path):
     shutil.copy(TESTS / "support/extras.py", tmp_path / "conftest.py")
     for name, text in FILES.items():

@@ -46,7 +46,7 @@ def test_a_cycle_is_found_inside_a_function_but_not_in_annotations():
     assert cycle_with("if TYPE_CHECKING:\n import a") is None
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_no_import_cycle_between_files():
     trees = {module_name(file): parsed_module(file) for file in TEXTS}
     assert find_cycle(trees) is None

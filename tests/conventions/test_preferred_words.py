@@ -63,7 +63,7 @@ def places_with_former_words(name, value):
     return {place for place, text in visible_texts(name, value) if has_former_word(text)}
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_public_api_has_no_former_word():
     public = dict(public_names())
     assert {"Model", "hunt", "KubeMachine"} <= public.keys()

@@ -61,7 +61,7 @@ def test_each_way_to_change_a_field_is_recognized(source, found):
     assert list(changed_fields(nodes)) == found
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_only_the_runs_package_changes_a_run():
     found = {
         (name, field)

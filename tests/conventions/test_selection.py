@@ -46,6 +46,7 @@ def project(tmp_path):
     return tmp_path
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("arguments", "expected"),
     [
@@ -72,6 +73,7 @@ def test_slow_tests_run_only_if_they_are_chosen(project, arguments, expected):
     assert ("make gate" in output) == (expected == {"quick"} and "-m" not in arguments)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("arguments", "is_whole"), [("", False), ("-n 1", False), ("-v", True), ("tests/*d.py", True)]
 )
@@ -111,6 +113,7 @@ def test_the_tests_can_run_from_last_to_first(project):
     assert output.index("test_long") < output.index("test_costly") < output.index("test_quick")
 
 
+@pytest.mark.costly
 def test_a_hang_fails_one_test_even_inside_a_timer_of_wavetank(project):
     conftest = project / "tests/conftest.py"
     conftest.write_text(conftest.read_text() + "\nTIME_LIMIT_SECONDS = 0.5\n")

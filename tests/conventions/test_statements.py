@@ -116,7 +116,7 @@ OTHER_STATEMENTS = (
 )
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_mypy_rejects_exactly_the_products_with_a_boolean(tmp_path):
     pytest.importorskip("mypy")
     statements = (*PRODUCTS, *OTHER_STATEMENTS)

@@ -83,7 +83,7 @@ def violations(path: str, source: str = "") -> list[str]:
     ]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_no_file_uses_a_retired_word() -> None:
     found = []
     nested = (file for folder in FOLDERS for file in (ROOT / folder).rglob("*"))

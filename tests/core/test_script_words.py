@@ -275,7 +275,7 @@ def test_standard_word_with_wrong_arguments_is_rejected(notation, text, expected
         PARSERS[notation](text, path)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_shipped_scenes_match_their_recording():
     recording = ROOT / "tests/selftest/conformance/recorded/scenes_1.34.jsonl.gz"
     recorded = {scene["name"]: scene["lines"] for scene in read_scenes(recording)}

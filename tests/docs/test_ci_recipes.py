@@ -37,7 +37,7 @@ def test_the_page_shows_steps_of_the_workflows():
     assert all(step in known for each in excerpts for step in yaml.safe_load(each.text))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_pytest_job_fails_on_counterexamples_and_undecided_tests(tmp_path):
     workflow = WORKFLOWS["pytest-workflow.yml"]
     folder = yaml.safe_load(workflow)["env"]["TESTS"]

@@ -33,6 +33,7 @@ from tests.docs.pages import PAGES, Block, blocks, commands, page_name, prose
 from tests.support.fork_server import PROGRAMS, SERVER
 from tests.support.paths import ROOT
 from tests.support.seeds import seed_variables
+from tests.support.selection import ALWAYS_IN_THE_GATE
 from wavetank.cli import COMMANDS, _parse_arguments
 from wavetank.core.errors import BadInput
 
@@ -171,8 +172,12 @@ def problems_of(block: Block, project: Path, runner: Runner = run) -> Iterator[s
                 yield f"{block.place}: $ {command}\nexits with {code}:\n{printed}"
 
 
-@pytest.mark.slow
-@each_page
+def with_mark(page: Path) -> object:
+    is_in_gate = ALWAYS_IN_THE_GATE.search(page_name(page))
+    return pytest.param(page, marks=pytest.mark.slow if is_in_gate else pytest.mark.costly)
+
+
+@pytest.mark.parametrize("page", [with_mark(page) for page in PAGES], ids=page_name)
 def test_blocks_run_as_shown(page: Path, tmp_path: Path) -> None:
     project = tmp_path.resolve() / "project"
     project.mkdir()
@@ -184,7 +189,7 @@ def test_blocks_run_as_shown(page: Path, tmp_path: Path) -> None:
         pytest.fail("\n".join(problems), pytrace=False)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_blocks_for_a_clone_run_in_a_copy_of_the_source(tmp_path: Path) -> None:
     copy_source(tmp_path)
     steps = [block for page in PAGES for block in blocks(page) if block.comment == IN_A_CLONE]
@@ -193,7 +198,7 @@ def test_the_blocks_for_a_clone_run_in_a_copy_of_the_source(tmp_path: Path) -> N
     assert not problems, "\n".join(problems)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_first_change_works_in_a_copy_of_the_source(tmp_path: Path) -> None:
     copy_source(tmp_path)
     steps = blocks(ROOT / "CONTRIBUTING.md")

@@ -10,7 +10,7 @@ from tests.docs.pages import blocks
 from tests.docs.test_code_blocks import run
 from tests.support.paths import ROOT
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.costly
 
 DIFFS = {
     block.text.split()[1]: block.text

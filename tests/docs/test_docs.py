@@ -33,7 +33,7 @@ def test_raft_faults_are_listed_with_their_default_limits():
     assert listed == {name: RaftConfig().faults.get(name, 0) for name in faults}
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     "tool",
     [

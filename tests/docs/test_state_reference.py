@@ -97,7 +97,7 @@ def test_each_machine_reaches_its_roots(tool):
         assert all(isinstance(found[name], ROOT_CLASSES[name]) for name in documented), machine
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_every_path_leads_to_its_class(tool):
     unreached = paths(tool)
     for seed, (machine, model, config) in product(SEEDS, SEARCHED):

@@ -67,7 +67,7 @@ def test_each_row_has_a_mistake():
     assert all(any(each[0] in question for each in MISTAKES.values()) for question in rows())
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("whole_search")
 @pytest.mark.parametrize("mistake", MISTAKES)
 def test_a_row_finds_its_mistake(tmp_path, mistake):

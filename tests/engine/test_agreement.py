@@ -118,7 +118,7 @@ def test_the_manual_has_applications():
     assert {"machines", "getting-started", "shared_node"} <= APPLICATIONS.keys()
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("name", sorted(APPLICATIONS))
 def test_check_and_machines_agree(name, checked, monkeypatch):
     compared = set(Question) - {Question.COLD_START}
@@ -132,7 +132,7 @@ def test_check_and_machines_agree(name, checked, monkeypatch):
         assert found == {each.question: str(each) not in PASSING for each in answers}, row.name
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_written_cold_start_test_passes_if_the_service_returns(checked, tank_simulation):
     result = checked(APPLICATIONS["getting-started"])
     (row,) = result.table.rows
@@ -142,7 +142,7 @@ def test_the_written_cold_start_test_passes_if_the_service_returns(checked, tank
     written["test_cold_start"](tank_simulation)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_both_warn_of_a_rollout_that_needs_a_spare_node(checked):
     term = {
         "topologyKey": "kubernetes.io/hostname",

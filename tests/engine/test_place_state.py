@@ -109,7 +109,7 @@ def test_one_node_to_drain_can_be_a_string():
     assert place(converged_cluster(), Question(drain=["n1"]))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_fields_omitted_from_the_cache_key_change_no_verdict():
     runs = generate_episodes(KUBE, KubeConfig(warm_up=6), Checker.of(KUBE, ()), Random(1))
     verdicts = set()

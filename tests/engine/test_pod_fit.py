@@ -100,6 +100,7 @@ def test_a_rule_that_is_not_evaluated_gets_no_answer(asked):
         pod_fits(cluster(), manifest_to_object(asked))
 
 
+@pytest.mark.costly
 @settings(max_examples=200, derandomize=True)
 @given(strategies.pending_pods())
 def test_the_api_server_accepts_each_drawn_pod(drawn):
@@ -108,6 +109,7 @@ def test_the_api_server_accepts_each_drawn_pod(drawn):
     assert cluster(manifest).get("Pod", name).status.phase == "Pending"
 
 
+@pytest.mark.costly
 def test_ignored_taints_shrink_to_one_pod():
     module = "wavetank.model.scheduler.filters"
     mistake = SourceEdit(module, "filter_taint_toleration", "info.node.spec.taints", "()")

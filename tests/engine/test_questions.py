@@ -101,7 +101,7 @@ def test_a_workload_that_requires_a_zone_has_its_own_pool(step):
     assert zones_by_pool(*selectors, for_format_10=True) == {("eu-1a", "apps"): 3}
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_zonal_neighbour_does_not_hide_a_zone_loss():
     objects = [*app(), *app("train", 1, pod={"nodeSelector": {ZONE: "eu-1a"}})]
     answers = answer_questions(read(objects), questions=[Question.ZONE_LOSS])
@@ -138,14 +138,14 @@ def test_only_a_test_that_loses_a_zone_has_more_nodes(tmp_path, fault, count):
     assert len(Web().state.config.nodes) == count
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_spread_over_nodes_does_not_survive_a_zone_loss():
     questions = Question.NODE_LOSS, Question.ZONE_LOSS
     assert cells(app(pod=spread(HOST)), *questions) == ["survives", "down 7 min"]
     assert cells(app(pod=spread(HOST, ZONE)), *questions) == ["survives", "survives"]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_partition_of_a_large_cluster_keeps_the_nodes_of_a_zone(monkeypatch):
     monkeypatch.setattr("wavetank.engine.question_clusters.is_large_cluster", lambda _: True)
     nodes = [node(f"w{number}") for number in range(9)]
@@ -154,7 +154,7 @@ def test_the_partition_of_a_large_cluster_keeps_the_nodes_of_a_zone(monkeypatch)
     assert cells([*app(replicas=3, pod=apart(HOST)), *nodes], Question.ZONE_LOSS) == ["down 7 min"]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_long_rollout_is_played_to_its_end():
     slow = {"behaviour.wavetank.dev/web": "opens_after=100"}
     members = app(kind="StatefulSet", replicas=6, annotations=slow)
@@ -167,7 +167,7 @@ def test_a_rollout_is_played_until_the_old_pod_has_gone():
     assert cells(objects, Question.ROLLOUT) == ["drops requests"]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_proxy_without_a_probe_may_listen_last():
     server = container("web", **GRACEFUL | {"readinessProbe": {"tcpSocket": {"port": 9000}}})
     server["ports"] = [{"containerPort": 9000}]
@@ -177,7 +177,7 @@ def test_a_proxy_without_a_probe_may_listen_last():
     assert 10 < answer.down_seconds < 30
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_packed_members_are_drained_with_a_slow_shutdown():
     objects = [*app(kind="StatefulSet"), ingress()]
     (answer,) = answer_questions(read(objects), questions=[Question.DRAIN])
@@ -229,7 +229,7 @@ def test_a_cell_has_the_condition_of_its_outage(objects, text):
     assert answer.describe() == text
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_likelier_condition_explains_a_cell_and_a_zone_has_its_own():
     questions = Question.NODE_LOSS, Question.ZONE_LOSS
     zone_loss = answer_questions(read(app()), questions=questions).answers[1]
@@ -238,7 +238,7 @@ def test_the_likelier_condition_explains_a_cell_and_a_zone_has_its_own():
     assert answer.worst.is_at_minimum and answer.counterexample.placement
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_minimum_that_does_not_start_is_down_or_undecided():
     term = {"topologyKey": HOST, "labelSelector": {"matchLabels": {"app": "cache"}}}
     one_per_node = {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}}
@@ -254,7 +254,7 @@ def test_a_placement_that_does_not_start_leaves_its_cell_undecided(monkeypatch):
     assert cells(app(), Question.NODE_LOSS) == ["undecided"]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_patch_raises_the_minimum_and_adds_no_needless_spread(check):
     objects = [*app(pod=apart(ZONE)), budget(maxUnavailable=1), autoscaler(1)]
     out = " ".join(check(objects)[1].split())
@@ -263,7 +263,7 @@ def test_the_patch_raises_the_minimum_and_adds_no_needless_spread(check):
     assert "a spread over" not in out
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_each_workload_has_its_own_limit_in_any_number_of_processes():
     manifests = read([*app("api", 1, PROBED), *app("web", 1)])
 
@@ -290,7 +290,7 @@ def test_workloads_that_differ_only_in_ample_room_share_their_answers():
     assert web.counterexample.service == api.service
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_last_line_counts_undecided_cells(check, monkeypatch):
     monkeypatch.setattr("wavetank.checks.runner.QUESTION_STEPS_FACTOR", 0)
     code, out = check(app(replicas=1), "--no-patch")
@@ -322,7 +322,7 @@ def test_zone_loss_is_undecided_if_the_cluster_with_further_nodes_does_not_start
     assert str(answer) == "undecided"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_slice_that_starts_only_as_placed_gives_way_to_the_whole_cluster():
     """Without the bystander, the rival takes the only node on which ``web`` can run."""
     pinned = {"nodeSelector": {HOST: "n1"}}

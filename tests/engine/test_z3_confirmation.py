@@ -135,7 +135,7 @@ def test_a_wrong_shortcut_for_node_loss_raises(ask, monkeypatch):
         ask(5, LOSE_ONE)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_random_answers_are_confirmed_and_their_opposites_are_not():
     kinds = set()
     for seed in range(60):

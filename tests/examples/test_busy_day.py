@@ -9,7 +9,7 @@ from tests.docs.test_code_blocks import run_preloaded
 from tests.support.paths import ROOT
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_day_fails_only_without_the_hook(tmp_path):
     shutil.copy(ROOT / "examples" / "busy_day.py", tmp_path)
     (tmp_path / "conftest.py").write_text('import os\nos.environ["DEPLOYS"] = "6"\n')

@@ -8,7 +8,7 @@ from tests.docs.test_code_blocks import run
 from tests.support.paths import ROOT
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_raft_bug_loses_an_object(tmp_path):
     shutil.copy(ROOT / "examples" / "lost_object.py", tmp_path)
     code, output = run("pytest -q lost_object.py --tank-jobs 1", tmp_path)

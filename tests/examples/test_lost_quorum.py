@@ -8,7 +8,7 @@ from tests.support.paths import ROOT
 EXAMPLE = (ROOT / "examples" / "lost_quorum.py").read_text()
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_three_zones_keep_the_quorum(tmp_path):
     (tmp_path / "lost_quorum.py").write_text(EXAMPLE.replace('"cp3": "zone-b"', '"cp3": "zone-c"'))
     code, output = run("pytest -q lost_quorum.py --tank-jobs 1", tmp_path)

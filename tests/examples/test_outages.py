@@ -15,7 +15,7 @@ OUTAGES = sorted(ROOT.glob("examples/outages/*.py"))
 INCIDENTS = sorted(ROOT.glob("examples/incidents/*.py"))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("source", OUTAGES + INCIDENTS, ids=lambda path: path.stem)
 def test_outage_fails_until_it_is_fixed(source, tmp_path):
     name = source.stem

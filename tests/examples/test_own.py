@@ -8,7 +8,7 @@ import pytest
 from tests.support.paths import ROOT
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("name", "model_name", "broken"),
     [
@@ -27,7 +27,7 @@ def test_an_example_is_found_and_finds_something(
     assert broken in done.stdout
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("invariant", "operations", "code"),
     [

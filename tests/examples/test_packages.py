@@ -43,7 +43,7 @@ def test_the_page_links_each_test_and_no_other():
     assert set(re.findall(r"\[`(test_\w+)`\]\((.+?)\)", page)) == tests
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_an_example_must_fail_for_its_stated_reason(tmp_path):
     for name in ("conftest.py", "pytest.ini"):
         shutil.copy(PACKAGES / name, tmp_path)

@@ -14,7 +14,7 @@ from tests.support.paths import ROOT
 FOLDER = ROOT / "examples" / "runbooks"
 RUNBOOKS = sorted(FOLDER.glob("*.py"))
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.costly
 
 
 @pytest.mark.parametrize("source", RUNBOOKS, ids=lambda path: path.stem)

@@ -106,6 +106,7 @@ CLASS = {
 }
 
 
+@pytest.mark.costly
 def test_a_deleted_node_holds_its_volume_for_six_minutes(tank_simulation):
     cluster = tank_simulation()
     main = {"volumeMounts": [{"name": "data", "mountPath": "/data"}]}

@@ -84,6 +84,7 @@ CUSTOM_OWNERS = [
 ]
 
 
+@pytest.mark.costly
 def test_a_budget_reads_the_scale_of_a_custom_owner(start):
     cluster = start(node("n1"), *(definition(kind, path) for kind, path, *_ in CUSTOM_OWNERS))
     cluster.run_for(35)  # a real controller discovers new kinds every 30 s

@@ -23,7 +23,7 @@ def test_every_change_quotes_the_model_and_has_subjects():
         assert compile_edited_functions(change.defect.edits) and change.subjects
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     "name", ["create-a-pod-before-its-claims", "record-success-in-a-second-write", "slower-pod-gc"]
 )
@@ -34,7 +34,7 @@ def test_a_harmless_change_violates_only_reference_checks(name):
         assert violated_invariants(change.subjects, Level.REFERENCE)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("edit", "subject", "guarantee"),
     [

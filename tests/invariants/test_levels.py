@@ -194,7 +194,7 @@ def test_a_level_without_invariants_is_an_error(wavetank):
     assert "'custom' selects no invariant of the raft model" in done.stderr
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_failure_shows_its_level(wavetank):
     hunt = ("hunt", "--defect", "R2", "--invariant", "guarantees", "--steps", "2000", "--no-save")
     assert "\n  level: guarantee\n" in wavetank(*hunt).stdout

@@ -57,6 +57,7 @@ def output_of(folder, source, *command, exit_code=1):
     return done.stdout + done.stderr
 
 
+@pytest.mark.costly
 def test_a_hunt_shows_derived_conditions_and_warns_of_events(tmp_path):
     options = ("--model", "kube", "--with", "test_claims.py", "--steps", "500", "--seed", "1")
     output = output_of(tmp_path, INVARIANTS, "wavetank", "hunt", *options)
@@ -64,6 +65,7 @@ def test_a_hunt_shows_derived_conditions_and_warns_of_events(tmp_path):
     assert output.count("reads_what_is_missing sees no Events") == 1
 
 
+@pytest.mark.costly
 def test_a_machine_shows_them_too_and_warns_of_unsimulated_kinds(tmp_path):
     output = output_of(tmp_path, INVARIANTS + MACHINES, "pytest", "--tank-fix-seconds", "0")
     assert "containers_are_never_ready is violated" in output
@@ -127,6 +129,7 @@ def no_write_has_ready_containers(state, event):
 """
 
 
+@pytest.mark.costly
 def test_an_observed_write_has_the_fields_of_a_query(tmp_path):
     machines = MACHINES.replace("containers_are_never_ready", "no_write_has_ready_containers")
     true_claims = "queries_match_writes, writes_start_from_queries, monitors_match_ghosts"
@@ -137,6 +140,7 @@ def test_an_observed_write_has_the_fields_of_a_query(tmp_path):
     assert "1 failed, 1 passed" in output
 
 
+@pytest.mark.costly
 def test_the_replay_that_locates_a_message_observes_the_same_writes(tmp_path):
     options = ("--model", "kube", "--plain", "--steps", "500", "--seed", "1", "--samples", "2")
     output = output_of(
@@ -159,6 +163,7 @@ def addresses_match(state, nodes):
 """
 
 
+@pytest.mark.costly
 def test_addresses_in_a_ghost_variable_keep_nodes_symmetric(tmp_path):
     command = (
         "wavetank explore --model kube nodes=2 replicas=1 --user-operations cordon --depth 3 "

@@ -165,7 +165,7 @@ def test_whatif_is_undecided_only_if_it_moves_an_affected_pod(tmp_path, capsys, 
     assert "not read:" in capsys.readouterr().out
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(("changes", "code"), [(HARMLESS, 0), (damages("other")[:1], 3)])
 def test_check_is_undecided_only_if_an_object_is_unread(tmp_path, capsys, changes, code):
     (tmp_path / "widgets.yaml").write_text(BROKEN_WIDGET)

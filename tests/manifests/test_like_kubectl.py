@@ -95,6 +95,7 @@ def canonical(value):
     return json.dumps(value, sort_keys=True)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("name", FILES)
 def test_a_file_is_read_as_kubectl_reads_it(name, tmp_path):
     if name == "json and yaml":

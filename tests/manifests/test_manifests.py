@@ -143,7 +143,7 @@ def test_directory_without_manifests_is_rejected(tmp_path: Path) -> None:
         read_manifests([str(tmp_path / "nothing.yaml")])
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @settings(max_examples=150, deadline=None)
 @given(st.integers(0, len(PORT)), st.integers(0, 12), st.text(max_size=8))
 def test_mutated_manifest_raises_only_bad_input(at: int, cut: int, put: str) -> None:

@@ -243,7 +243,7 @@ def test_a_dump_may_have_all_that_the_next_release_adds(tmp_path, capsys):
     assert drain(capsys, write(tmp_path, more=more))[0] == 0
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("has_volume", [False, True])
 def test_a_field_of_a_driver_matters_only_with_volumes(tmp_path, has_volume):
     driver = ON_BY_DEFAULT["driver"] | {"metadata": {"name": "ebs", "uid": "ebs"}}

@@ -55,7 +55,7 @@ def test_no_public_default_is_a_subclass_of_a_number_or_string():
     assert defaults - {ConditionStatus} == {bool, int, str}
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_default_timeout_is_a_duration(tank_simulation):
     seconds = ControlPlaneConfig().lease_duration
     within_seconds(seconds)

@@ -36,7 +36,7 @@ def test_every_development_dependency_is_pinned_to_an_allowed_version(machine):
             assert version and version in each.specifier, "run `make pins`"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     "command, code, output",
     [
@@ -77,7 +77,7 @@ for command in ("confirm a.json --real bin", "hunt --real bin", "serve -- true")
 """
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_missing_extra_is_named_and_breaks_no_other_command():
     command = [sys.executable, "-c", WITHOUT_EXTRAS]
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True)

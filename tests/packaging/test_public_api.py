@@ -42,7 +42,7 @@ def test_run_time_names_are_those_that_type_checkers_see(name):
         assert getattr(package, alias.name) is value
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     "imported", ["wavetank import Pod", "wavetank.stateful import KubeMachine"]
 )
@@ -87,13 +87,13 @@ def test_examples_import_only_the_public_api(path):
                 assert set(names) <= {*wavetank.__all__, "stateful", "states", "strategies"}
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_reference_is_up_to_date():
     tool = runpy.run_path(str(ROOT / "tools" / "api_reference.py"))
     assert tool["TARGET"].read_text() == tool["render"](), "run: python tools/api_reference.py"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_every_name_can_be_imported_without_the_extras():
     extras = "h11 trustme wsproto cryptography kopf kubernetes cel distributed aetcd"
     message = run_python(

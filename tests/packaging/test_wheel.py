@@ -88,6 +88,7 @@ def installed_python(site: Path, folder: Path, *arguments: str) -> Run:
     )
 
 
+@pytest.mark.costly
 def test_wheel_installs_exactly_one_package(site: Path) -> None:
     names = {path.name for path in site.iterdir() if path.suffix != ".dist-info"}
     assert names - {"bin"} == {"wavetank"}
@@ -103,6 +104,7 @@ def test_wheel_has_every_tracked_file_except_readmes(site: Path, folder: str) ->
     assert [each for each in missing if Path(each).name != "README.md"] == []
 
 
+@pytest.mark.costly
 def test_the_sdist_has_each_file_once_and_builds_the_same_wheel(
     clone: Path, wheel: Path, tmp_path: Path
 ) -> None:
@@ -117,6 +119,7 @@ def test_the_sdist_has_each_file_once_and_builds_the_same_wheel(
         assert sorted(first.namelist()) == sorted(set(second.namelist()))
 
 
+@pytest.mark.costly
 def test_projects_own_tests_run_with_the_plugin_installed(site: Path, project: Path) -> None:
     done = installed_python(site, project, "-m", "pytest", "-p", "no:cacheprovider", "tests")
     assert done.returncode == 0, done.stdout + done.stderr
@@ -134,6 +137,7 @@ def pytest_unconfigure(config):
 """
 
 
+@pytest.mark.costly
 def test_plugin_imports_nothing_heavy_in_an_unrelated_run(site: Path, project: Path) -> None:
     """Its modules are those of the plugin itself, and of nothing that is heavy."""
     (project / "conftest.py").write_text(LOADED)
@@ -269,6 +273,7 @@ def test_mypy_accepts_the_readme_and_finds_typos(kind, request, tmp_path) -> Non
     assert done.stdout.count(": error: ") == len(TYPOS), done.stdout
 
 
+@pytest.mark.costly
 def test_installed_wheel_is_usable(site: Path, project: Path) -> None:
     shown = installed_python(site, project, "-m", "wavetank", "--version")
     assert shown.stdout == f"wavetank {__version__}\n"
@@ -283,6 +288,7 @@ def test_installed_wheel_is_usable(site: Path, project: Path) -> None:
     assert "saved traces" in found.stdout
 
 
+@pytest.mark.costly
 def test_an_editable_clone_works_beside_a_folder_of_its_name(tmp_path: Path) -> None:
     """As in the folder that the clone lies in: Python takes the folder for the package."""
     (tmp_path / "wavetank").mkdir()
@@ -301,6 +307,7 @@ def test_an_editable_clone_works_beside_a_folder_of_its_name(tmp_path: Path) -> 
 NAMED = "traces/raft-R3-leader_completeness-cdc549ab.json"
 
 
+@pytest.mark.costly
 def test_wheel_ships_the_examples_and_traces_named_in_the_docs(site: Path, project: Path) -> None:
     """The examples and the traces, by the names that they have in a clone."""
     port = (

@@ -123,6 +123,7 @@ def run(tmp_path, monkeypatch):
     return run
 
 
+@pytest.mark.costly
 def test_the_first_failure_of_a_runbook_fits_one_screen(run, tmp_path):
     output = run(FILES["test_runbook.py"], "-q")
     assert len(output.splitlines()) <= 35
@@ -142,6 +143,7 @@ def test_the_first_failure_of_a_runbook_fits_one_screen(run, tmp_path):
     assert "tank.claim(writes_succeed(" in evidence_with_claim(without_code)[0]
 
 
+@pytest.mark.costly
 def test_json_keeps_the_released_words_of_a_margin(run, tmp_path):
     options = '\n    vary, durations = ["durations"], dict(startup=0, shutdown=0, creation=0)'
     output = run(PASS.replace(", within=900)", f"){options}"), "-q")
@@ -153,6 +155,7 @@ def test_json_keeps_the_released_words_of_a_margin(run, tmp_path):
     assert sections["Margin"].startswith("this timeline passes if")
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("source", [PLAIN, CLAIM_OF_CLASS], ids=["instance", "class"])
 def test_evidence_keeps_the_wait_and_a_replay_shows_the_claim(run, tmp_path, capsys, source):
     output = run(source, "-q", "-k", "fails")
@@ -163,6 +166,7 @@ def test_evidence_keeps_the_wait_and_a_replay_shows_the_claim(run, tmp_path, cap
         assert re.search(r"Failed check:\n +test_runbook.py:\d+: .*requests_succeed\(", text)
 
 
+@pytest.mark.costly
 def test_a_report_lists_the_objects_that_its_cause_does_not_name(run):
     source = PLAIN.replace('serving_pods("web")', 'serving_pods("web")[1:]')
     cause, _, read = run(source, "-q", "-k", "passes").partition("the invariant read:")
@@ -170,6 +174,7 @@ def test_a_report_lists_the_objects_that_its_cause_does_not_name(run):
     assert "Pod web-1-2: on n2" in read and "Pod web-1-1" not in read
 
 
+@pytest.mark.costly
 def test_a_loop_is_folded_and_a_report_without_a_cause_keeps_its_values(run):
     brief = run(LOOP, "-q")
     assert "more iterations, up to kubectl.add_node('new7')" in brief
@@ -179,16 +184,19 @@ def test_a_loop_is_folded_and_a_report_without_a_cause_keeps_its_values(run):
     assert all(each in full for each in ("cordon('new4')", "Configuration:", "view:   wavetank"))
 
 
+@pytest.mark.costly
 def test_the_message_of_an_assertion_is_printed_as_it_is(run):
     assert re.search(r"(?m)^ +wanted:\n +Ready\n(.*\n)?  Cause:", run(MESSAGE, "-q"))
 
 
+@pytest.mark.costly
 def test_a_pass_names_leaders_that_were_not_varied_and_each_gap_once(run):
     output = run(FIXED_LEADERS, "-q")
     assert re.search(r"assumed: .*cp1", output)
     assert re.search(r"not tried: (.*)", output)[1].count("faults") == 1
 
 
+@pytest.mark.costly
 def test_junit_properties_keep_the_full_text(run, tmp_path):
     output = run(PLAIN, "-q", "--junitxml=report.xml")
     assert "test_runbook.py:6: cluster.claim(" in output
@@ -200,6 +208,7 @@ def test_junit_properties_keep_the_full_text(run, tmp_path):
     assert f"wavetank replay {tmp_path.resolve()}/traces/" in values["wavetank trace"]
 
 
+@pytest.mark.costly
 def test_a_failure_is_shown_early_only_if_a_long_search_follows(run, monkeypatch):
     monkeypatch.setattr("wavetank.plugin.progress.SLOW_SECONDS", 0)
     monkeypatch.setattr("wavetank.engine.progress.SECONDS_BEFORE_PROGRESS", 0)
@@ -207,6 +216,7 @@ def test_a_failure_is_shown_early_only_if_a_long_search_follows(run, monkeypatch
     assert run(PLAIN, "-q", "-k", "fails", "--tank-fix-seconds=600").count("Cause:") == 2
 
 
+@pytest.mark.costly
 def test_a_pass_names_its_claim_its_gaps_and_a_start_up_that_was_cut(run):
     output = run(PASS, "-q")
     headline, *lines = output.partition("= wavetank =")[2].splitlines()[1:-1]
@@ -222,6 +232,7 @@ def test_a_probe_phase_is_explained(run):
     assert "probes timed as by a real kubelet" in output and "phase" not in output
 
 
+@pytest.mark.costly
 def test_a_hunt_needs_no_glossary(run, tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)
     main(["hunt", "k8s/", "--start-converged", "--steps", "600", "--jobs", "1", "--seed", "1"])

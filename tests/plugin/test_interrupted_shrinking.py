@@ -37,6 +37,7 @@ def interrupted(run, **_options):
     return ShrinkResult(run, 0, interrupted=True)
 
 
+@pytest.mark.costly
 def test_a_generated_machine_saves_its_failure_and_ends_the_session(tmp_path, monkeypatch):
     monkeypatch.setattr("wavetank.stateful.explanation.shrinking.shrink", interrupted)
     (tmp_path / "test_terms.py").write_text(TESTS)

@@ -79,6 +79,7 @@ def sections_of_trace(folder):
     }
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("source", [MACHINE, PLAIN_TEST], ids=["machine", "plain test"])
 def test_a_failure_is_shown_and_saved_before_anything_else_is_tried(run, source, tmp_path):
     done = run(source, "os.kill(os.getpid(), signal.SIGKILL)")
@@ -87,6 +88,7 @@ def test_a_failure_is_shown_and_saved_before_anything_else_is_tried(run, source,
     assert CAUSE in sections_of_trace(tmp_path)["Cause"]
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     "source, target, section",
     [
@@ -106,6 +108,7 @@ def test_an_interrupt_gives_the_report_so_far_and_stops_pytest(
     assert not (tmp_path / "later").exists()
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     "send",
     ["os.kill(os.getppid(), signal.SIGTERM)", "os.killpg(0, signal.SIGINT)"],
@@ -119,6 +122,7 @@ def test_xdist_prints_the_report_of_an_interrupted_worker(run, send, tmp_path):
     assert not (tmp_path / "later").exists()
 
 
+@pytest.mark.costly
 def test_xdist_reports_no_failure_for_an_undecided_test(run):
     done = run(MACHINE, "os.kill(os.getppid(), signal.SIGTERM)", "-n1", when="True")
     assert done.returncode == 2 and "1 skipped" in done.stdout and "failed" not in done.stdout
@@ -138,6 +142,7 @@ def test_careless(tank_simulation):
 """
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("name", "func_only", "code"),
     [("SIGTERM", False, 2), ("SIGALRM", False, 1), ("SIGALRM", True, 1)],

@@ -101,6 +101,7 @@ def applied(tmp_path, text):
     return result
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("options", [(), ("-n1",)], ids=["one process", "xdist"])
 def test_fixes_are_merged_and_a_conflict_is_named(run, tmp_path, options):
     (tmp_path / "conftest.py").write_text(NO_QUESTIONS_CONFTEST)
@@ -113,6 +114,7 @@ def test_fixes_are_merged_and_a_conflict_is_named(run, tmp_path, options):
     assert fixed.count("preStop") == 1 and "seconds: 5" in fixed
 
 
+@pytest.mark.costly
 @pytest.mark.usefixtures("no_questions")
 def test_the_fixes_of_a_machine_and_a_plain_test_are_merged(run, tmp_path, monkeypatch):
     monkeypatch.setattr("wavetank.stateful.searches.budget.STEPS_PER_RULE", 84_000)
@@ -127,6 +129,7 @@ def test_the_fixes_of_a_machine_and_a_plain_test_are_merged(run, tmp_path, monke
     assert not (tmp_path / "traces/fixes.patch").exists()
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("end", ["test_interrupt", "test_kill"])
 @pytest.mark.usefixtures("no_questions")
 def test_a_run_that_ends_early_keeps_its_fixes(run, tmp_path, end):
@@ -135,6 +138,7 @@ def test_a_run_that_ends_early_keeps_its_fixes(run, tmp_path, end):
     assert end == "test_kill" or "preStop" in applied(tmp_path, output)
 
 
+@pytest.mark.costly
 @pytest.mark.usefixtures("no_questions")
 def test_the_diff_is_printed_if_a_users_file_is_in_the_way(run, tmp_path):
     (tmp_path / "traces").write_text("mine")
@@ -143,6 +147,7 @@ def test_the_diff_is_printed_if_a_users_file_is_in_the_way(run, tmp_path):
     assert "preStop" in applied(tmp_path, output) and (tmp_path / "traces").read_text() == "mine"
 
 
+@pytest.mark.costly
 @pytest.mark.usefixtures("no_questions")
 def test_an_edited_patch_stays_and_the_new_one_gets_another_name(run, tmp_path):
     run("rollout")
@@ -157,12 +162,14 @@ def test_an_edited_patch_stays_and_the_new_one_gets_another_name(run, tmp_path):
     assert [each.read_text() for each in patch.parent.glob("*.patch")] == [edited]
 
 
+@pytest.mark.costly
 @pytest.mark.usefixtures("no_questions")
 def test_the_diff_is_printed_if_saving_is_off(run, tmp_path):
     output = run("rollout", "--tank-save=no", "--tb=no")
     assert "preStop" in applied(tmp_path, output) and not (tmp_path / "traces").exists()
 
 
+@pytest.mark.costly
 @pytest.mark.usefixtures("no_questions")
 def test_an_earlier_file_that_cannot_be_deleted_is_named(run, tmp_path, monkeypatch):
     run("rollout")

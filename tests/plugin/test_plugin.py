@@ -104,7 +104,7 @@ def test_trace_that_no_longer_reproduces_fails_with_advice(
     result.stdout.no_fnmatch_line("*Traceback*")
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_trace_that_breaks_without_its_defect_fails(session: pytest.Pytester) -> None:
     """As when a defect has got into the model: the clean model breaks it as well."""
     session.makepyfile(mine=OWN_INVARIANT)
@@ -167,7 +167,7 @@ def test_an_emptied_trace_fails(session: pytest.Pytester, found: Trace) -> None:
     _run_pytest(session).assert_outcomes(failed=1)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_hunt_options_run_only_the_hunt(session: pytest.Pytester) -> None:
     session.makepyfile(test_other="def test_other(): assert False")
     result = _run_pytest(session, "--tank-defect", "R3", "--tank-steps", "5000", "-v")
@@ -203,7 +203,7 @@ def test_an_unknown_setting_is_an_error(session: pytest.Pytester) -> None:
     result.stderr.fnmatch_lines(["*tox.ini: unknown setting 'tank_invariants'; *tank_with*"])
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_configuration_file_has_the_same_options(session: pytest.Pytester) -> None:
     session.makeini("[pytest]\ntank_steps = 300\ntank_seed = 9\ntank_save = no")
     result = _run_pytest(session, "--tank-model", "raft")
@@ -236,7 +236,7 @@ def test_bad_options_are_one_message(
     result.stderr.no_fnmatch_line("*Traceback*")
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_failed_machine_prints_its_steps_and_saves_a_trace(session: pytest.Pytester) -> None:
     session.makepyfile(mine=OWN_INVARIANT, test_machine=MACHINE)
     result = _run_pytest(session, "--tank-with", "mine.py", "test_machine.py")
@@ -249,7 +249,7 @@ def test_failed_machine_prints_its_steps_and_saves_a_trace(session: pytest.Pytes
     assert saved.name.startswith("raft-member_2_keeps_out-")
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_trace_of_a_custom_invariant_fails_if_that_is_not_loaded(
     session: pytest.Pytester,
 ) -> None:
@@ -278,7 +278,7 @@ shrinking._delete_chunks = interrupted
 """
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_interrupt_while_shrinking_saves_the_counterexample_and_exits(
     session: pytest.Pytester,
 ) -> None:
@@ -293,7 +293,7 @@ def test_interrupt_while_shrinking_saves_the_counterexample_and_exits(
     assert len(list((session.path / "traces").glob("*.json"))) == 1
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_unwritable_counterexample_is_reported(session: pytest.Pytester) -> None:
     (session.path / "traces").write_text("not a folder")
     result = _run_pytest(session, "--tank-defect", "R3", "--tank-steps", "5000")
@@ -303,14 +303,14 @@ def test_unwritable_counterexample_is_reported(session: pytest.Pytester) -> None
     )
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_defect_that_is_not_found_is_no_pass(session: pytest.Pytester) -> None:
     result = _run_pytest(session, "--tank-defect", "E10", "--tank-steps", "100")
     result.assert_outcomes(skipped=1)
     result.stdout.fnmatch_lines(["*E10 was not found*"])
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_traces_run_under_xdist_workers(session: pytest.Pytester, found: Trace) -> None:
     pytest.importorskip("xdist")
     save_trace(found, session.path / "traces")
@@ -438,7 +438,7 @@ TestShop = Shop.TestCase
 """
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_trace_that_now_violates_another_invariant_names_that_one(tmp_path, wavetank):
     test = tmp_path / "test_shop.py"
     test.write_text(SCALES_DOWN % (2, 0))
@@ -453,7 +453,7 @@ def test_a_trace_that_now_violates_another_invariant_names_that_one(tmp_path, wa
     assert replayed.stdout.startswith("This trace no longer fails.")
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_replay_says_when_it_takes_other_steps_than_the_trace(tmp_path, wavetank):
     test, source = tmp_path / "test_shop.py", SCALES_DOWN % (2, 0)
     test.write_text(source)

@@ -96,6 +96,7 @@ def assert_trace_is_replayed(result, **others):
     result.stdout.fnmatch_lines(["write: still violated"])
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("folder", "is_package", "paths"),
     [
@@ -112,6 +113,7 @@ def test_other_tests_keep_their_fixtures_and_parameters(project, folder, is_pack
     assert_trace_is_replayed(run_pytest_in_fork(project, *PYTEST_OPTIONS, *paths), passed=3)
 
 
+@pytest.mark.costly
 def test_a_module_that_is_not_selected_takes_no_name_of_a_selected_one(project):
     add_ordinary_tests(project, "unit")
     write(project, {"api/test_ordinary.py": ""})
@@ -119,18 +121,21 @@ def test_a_module_that_is_not_selected_takes_no_name_of_a_selected_one(project):
     assert_trace_is_replayed(result, passed=3)
 
 
+@pytest.mark.costly
 def test_other_folders_are_not_loaded_if_the_selected_ones_have_the_code(project):
     hook = "def pytest_collection_modifyitems(items):\n    items.clear()\n"
     write(project, {"api/conftest.py": hook})
     assert_trace_is_replayed(run_pytest_in_fork(project, *PYTEST_OPTIONS, "traces", "verify"))
 
 
+@pytest.mark.costly
 def test_a_selected_machine_of_the_same_name_does_not_stand_in(project):
     repaired = MACHINE.replace("assert not", "assert")
     write(project, {"unit/test_store.py": repaired, "unit/__init__.py": ""})
     assert_trace_is_replayed(run_pytest_in_fork(project, *PYTEST_OPTIONS, "traces", "unit"))
 
 
+@pytest.mark.costly
 def test_last_failed_finds_a_machine_whose_own_test_has_not_failed(project):
     def run(*options):
         return run_in_fork(lambda: pytest.main(list(options)), project).stdout
@@ -139,6 +144,7 @@ def test_last_failed_finds_a_machine_whose_own_test_has_not_failed(project):
     assert "write: still violated" in run("--last-failed")
 
 
+@pytest.mark.costly
 def test_a_trace_alone_is_expected_to_fail_with_its_test(project):
     marked = f"{MACHINE}\nimport pytest\npytestmark = pytest.mark.xfail\n"
     write(project, {"verify/test_store.py": marked})

@@ -133,6 +133,7 @@ def records(failed, tmp_path):
     return {path: json.loads(path.read_text())["machine"] for path in tmp_path.glob("traces/*")}
 
 
+@pytest.mark.costly
 def test_only_unexpected_failures_are_saved_each_with_its_test(records):
     reasons = {e["saved_by"].partition("::")[2]: e.get("needs_test") for e in records.values()}
     assert reasons == {
@@ -150,6 +151,7 @@ def test_only_unexpected_failures_are_saved_each_with_its_test(records):
     }
 
 
+@pytest.mark.costly
 def test_a_trace_replays_faithfully_or_is_skipped(records, tmp_path):
     result = run_pytest_in_fork(tmp_path, "traces")
     result.assert_outcomes(failed=4, skipped=7)
@@ -159,6 +161,7 @@ def test_a_trace_replays_faithfully_or_is_skipped(records, tmp_path):
     )
 
 
+@pytest.mark.costly
 def test_replay_prints_a_command_that_runs_the_test(records, tmp_path, wavetank):
     path = next(str(path) for path, each in records.items() if "it's" in each["saved_by"])
     done = wavetank("replay", path, "--with", "test_habits.py")
@@ -168,6 +171,7 @@ def test_replay_prints_a_command_that_runs_the_test(records, tmp_path, wavetank)
     assert wavetank("show", path, "--with", "test_habits.py", "-o", "page.html").returncode == 0
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("condition", "xfailed"), [("", 1), ("'sys.maxsize > 0'", 1), ("'not sys'", 0), ("'1 +'", 0)]
 )
@@ -218,6 +222,7 @@ def serves(state):
 }
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("where", CHECKS)
 def test_pdb_stops_at_the_users_line_in_a_test_and_in_its_trace(tmp_path, where):
     source = HEADER.partition("class Base")[0] + CLUSTER + CHECKS[where]
@@ -246,6 +251,7 @@ def test_late(size):
 """
 
 
+@pytest.mark.costly
 def test_an_option_on_the_instance_is_an_error(tmp_path):
     result = run_tests(tmp_path, LATE_OPTIONS, "-k", "test_late")
     result.assert_outcomes(failed=2)

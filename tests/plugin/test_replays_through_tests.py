@@ -150,6 +150,7 @@ def project(failed, tmp_path):
 # pytest.
 
 
+@pytest.mark.costly
 def test_traces_fail_until_the_repair_and_save_nothing(project):
     saved = contents_of_traces(project)
     result = run_pytest_in_fork(project, "traces")
@@ -164,6 +165,7 @@ def test_traces_fail_until_the_repair_and_save_nothing(project):
     run_pytest_in_fork(project, "traces").assert_outcomes(passed=4)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("arguments", "passed"),
     [((), 9), (("-n", "2"), 9), (("verify/test_functions.py::TestClaims", "traces"), 5)],
@@ -173,6 +175,7 @@ def test_traces_run_beside_their_tests(project, arguments, passed):
     run_pytest_in_fork(project, *arguments).assert_outcomes(passed=passed)
 
 
+@pytest.mark.costly
 def test_a_trace_shows_the_assertion_that_fails_now(project):
     saved = 'assert is_repaired or value == "good"'
     replace(project / "verify/test_functions.py", saved, "assert len(value) < 5")
@@ -182,11 +185,13 @@ def test_a_trace_shows_the_assertion_that_fails_now(project):
     assert saved not in result.stdout.str()
 
 
+@pytest.mark.costly
 def test_a_trace_is_selected_by_its_own_name(project):
     result = run_pytest_in_fork(project, "-k", "self_control_holds_now")
     result.assert_outcomes(failed=1, deselected=8)
 
 
+@pytest.mark.costly
 def test_last_failed_finds_a_test_that_has_not_failed(project):
     def run(*options):
         return run_in_fork(lambda: pytest.main(["-W", PRELOAD_FILTER, *options]), project).stdout
@@ -198,12 +203,14 @@ def test_last_failed_finds_a_test_that_has_not_failed(project):
     assert "test_value: still violated" in output
 
 
+@pytest.mark.costly
 def test_a_trace_alone_loads_only_the_file_of_its_test(project):
     write(project, {"api/test_unrelated.py": UNRELATED})
     run_pytest_in_fork(project, trace_of(project, "test_value")).assert_outcomes(failed=1)
     assert not (project / "api/imported").exists()
 
 
+@pytest.mark.costly
 def test_the_marks_of_a_test_and_of_its_conftest_apply(project):
     hook = """
 def pytest_collection_modifyitems(items):
@@ -224,6 +231,7 @@ def test_the_trace_of_a_skipped_module_is_skipped(project):
     run_pytest_in_fork(project, trace_of(project, "test_value")).assert_outcomes(skipped=1)
 
 
+@pytest.mark.costly
 def test_a_moved_file_is_followed(project, wavetank):
     (project / "verify").rename(project / "moved")
     (project / "moved/test_functions.py").rename(project / "moved/test_new.py")
@@ -234,6 +242,7 @@ def test_a_moved_file_is_followed(project, wavetank):
     assert done.returncode == 0, done
 
 
+@pytest.mark.costly
 def test_a_renamed_function_fails_and_lists_the_candidates(project, wavetank):
     trace = trace_of(project, "self_control")
     write(project, {"verify/test_same_name.py": FUNCTIONS})
@@ -249,6 +258,7 @@ def test_a_renamed_function_fails_and_lists_the_candidates(project, wavetank):
     run_pytest_in_fork(project, trace).stdout.fnmatch_lines(["self_control: still violated"])
 
 
+@pytest.mark.costly
 def test_a_claim_that_is_no_longer_made_fails(project, wavetank):
     trace = trace_of(project, "self_control")
     replace(project / "verify/test_functions.py", "tank.claim(self_control)", "pass")
@@ -291,6 +301,7 @@ spec: {selector: {app: NAME}, ports: [{port: 80}]}
 """
 
 
+@pytest.mark.costly
 def test_the_claim_about_another_service_does_not_stand_in(tmp_path):
     manifests = "".join(WORKLOAD.replace("NAME", each) for each in ("web", "api"))
     files = {"pytest.ini": FILES["pytest.ini"], "app.yaml": manifests, "test_scale.py": SERVICES}
@@ -301,6 +312,7 @@ def test_the_claim_about_another_service_does_not_stand_in(tmp_path):
     result.stdout.fnmatch_lines(["test_scale does not make the claim requests_succeed any more*"])
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("folder", ["api", "build", "../outside"])
 def test_a_trace_selects_no_other_code(failed, tmp_path, wavetank, folder):
     """pytest does not enter ``build``."""
@@ -340,6 +352,7 @@ def test_race(tank):
 """
 
 
+@pytest.mark.costly
 def test_a_change_that_only_moves_the_failure_is_no_repair(tmp_path):
     write(tmp_path, {"pytest.ini": FILES["pytest.ini"], "test_race.py": RACE})
     run_pytest_in_fork(tmp_path).assert_outcomes(failed=1)
@@ -352,6 +365,7 @@ def test_a_change_that_only_moves_the_failure_is_no_repair(tmp_path):
 # The commands.
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("check", FILE_OF_CHECK)
 def test_the_printed_command_fails_until_the_repair(failed, project, wavetank, check):
     trace = trace_of(project, check)
@@ -368,6 +382,7 @@ def test_the_printed_command_fails_until_the_repair(failed, project, wavetank, c
     assert wavetank(*arguments).returncode == 0
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("check", FILE_OF_CHECK)
 def test_a_trace_opens_without_its_test(project, wavetank, check):
     trace = trace_of(project, check)
@@ -380,6 +395,7 @@ def test_a_trace_opens_without_its_test(project, wavetank, check):
     assert wavetank("shrink", trace).returncode == 2
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("check", FILE_OF_CHECK)
 def test_shrink_goes_through_the_test(project, wavetank, check):
     arguments = "shrink", trace_of(project, check), "--with", FILE_OF_CHECK[check]
@@ -392,6 +408,7 @@ def test_shrink_goes_through_the_test(project, wavetank, check):
     assert "no longer fails" in done.stderr
 
 
+@pytest.mark.costly
 def test_a_shrunk_trace_replays_through_the_test_too(project, wavetank):
     """The function now fails before its request, so its trace gets shorter."""
     longer = trace_of(project, "test_value")
@@ -412,6 +429,7 @@ def is_loaded_once(state):
 """
 
 
+@pytest.mark.costly
 def test_several_traces_ignore_the_options_that_select_or_repeat_tests(project, wavetank):
     options = "-n 2 -x --lf -k nothing -m nothing --junitxml=junit.xml --import-mode=importlib api"
     strict = "filterwarnings = error::pytest.PytestAssertRewriteWarning"
@@ -426,6 +444,7 @@ def test_several_traces_ignore_the_options_that_select_or_repeat_tests(project, 
     assert not (project / ".pytest_cache").exists()
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("file", "old", "new", "code", "message"),
     [
@@ -443,6 +462,7 @@ def test_a_test_that_cannot_run_is_no_pass(project, wavetank, file, old, new, co
     assert message in done.stdout + done.stderr
 
 
+@pytest.mark.costly
 def test_an_internal_error_in_the_test_is_reported_as_one(project, wavetank):
     bug = "from wavetank.stateful.clients import etcd_client\netcd_client.is_serializable = None\n"
     write(project, {"verify/conftest.py": CONFTEST + bug})

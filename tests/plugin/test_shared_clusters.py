@@ -37,6 +37,7 @@ def web(tmp_path):
     return write(tmp_path, service("web"))
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("machine", [KubeMachine, NetworkMachine, FullMachine])
 def test_a_second_start_takes_no_round_and_runs_alike(tank_simulation, web, rounds, machine):
     def play():

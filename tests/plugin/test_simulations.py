@@ -52,6 +52,7 @@ def test_typo(tank_simulation):
 """
 
 
+@pytest.mark.costly
 def test_simulation_fixture_failures_are_explained(tmp_path):
     (tmp_path / "test_plain.py").write_text(TESTS)
     output = run_pytest_in_fork(tmp_path, "-q", "test_plain.py").stdout.str()
@@ -75,6 +76,7 @@ def test_outage(tank_simulation):
 """
 
 
+@pytest.mark.costly
 def test_a_failed_plain_test_prints_its_steps_and_saves_a_trace(tmp_path, capsys, monkeypatch):
     (tmp_path / "test_plain.py").write_text(OUTAGE)
     result = run_pytest_in_fork(tmp_path, "-q")
@@ -102,6 +104,7 @@ def test_a_failed_plain_test_prints_its_steps_and_saves_a_trace(tmp_path, capsys
     assert main(["shrink", str(path)]) == 2
 
 
+@pytest.mark.costly
 def test_an_exception_in_a_plain_test_keeps_its_traceback(tmp_path):
     test = "def test_it(tank_simulation):\n    tank_simulation().state.ready_pods('web')[9]"
     (tmp_path / "test_plain.py").write_text(test)
@@ -123,6 +126,7 @@ def test_fails(tank_simulation):
 """
 
 
+@pytest.mark.costly
 def test_a_pass_says_what_it_assumed(tmp_path):
     (tmp_path / "test_plain.py").write_text(PASSES)
     (tmp_path / "web.yaml").write_text(web("envFrom: [{secretRef: {name: db}}]"))
@@ -133,6 +137,7 @@ def test_a_pass_says_what_it_assumed(tmp_path):
     assert "1 failed, 2 passed" in output and "did you mean 'kubectl.set_load'?" in output
 
 
+@pytest.mark.costly
 def test_passes_with_the_same_assumptions_share_a_line(tmp_path):
     tests = (f"def test_{name}(tank_simulation): tank_simulation().run_for(1)\n" for name in "ab")
     (tmp_path / "test_plain.py").write_text("".join(tests))
@@ -177,6 +182,7 @@ def test_it(tank_simulation):
 """
 
 
+@pytest.mark.costly
 def test_a_violated_invariant_is_reported_with_the_tests_own_calls(tmp_path):
     (tmp_path / "test_plain.py").write_text(VIOLATES_AN_INVARIANT)
     lines = run_pytest_in_fork(tmp_path, "-q", "-rN").stdout.lines

@@ -75,6 +75,7 @@ def replay_with(saved, tmp_path, wavetank):
     return replay
 
 
+@pytest.mark.costly
 def test_a_fix_that_needs_a_quick_start_fails(replay_with, tmp_path):
     done = replay_with(WITH_HOOK)
     assert done.returncode == 1
@@ -85,35 +86,41 @@ def test_a_fix_that_needs_a_quick_start_fails(replay_with, tmp_path):
     result.stdout.fnmatch_lines(["the saved steps hold, but *start-up 30 s*", "*only 1 replica*"])
 
 
+@pytest.mark.costly
 def test_a_fix_that_postpones_the_failure_fails(replay_with):
     done = replay_with(WITH_HOOK.replace("seconds: 5", "seconds: 1"))
     assert done.returncode == 1
     assert "with start-up 0 s" in done.stdout.splitlines()[-1]
 
 
+@pytest.mark.costly
 def test_a_fix_that_needs_a_lucky_placement_fails(replay_with):
     done = replay_with(TWO_REPLICAS)
     assert done.returncode == 1
     assert "placement=" in done.stdout.splitlines()[-1]
 
 
+@pytest.mark.costly
 def test_a_real_fix_holds_and_says_what_was_played(replay_with):
     done = replay_with(TWO_REPLICAS + BUDGET)
     assert done.returncode == 0
     assert "sets of assumptions" in done.stdout.splitlines()[-1]
 
 
+@pytest.mark.costly
 def test_only_the_assumptions_of_the_test_are_tried(replay_with):
     machine = MACHINE.replace("faults = {}", "faults = {}; vary = ()")
     assert replay_with(WITH_HOOK, machine).returncode == 0
 
 
+@pytest.mark.costly
 def test_a_trace_of_an_earlier_format_is_judged_alike(replay_with):
     done = replay_with(WITH_HOOK, version=11)
     assert done.returncode == 1
     assert "with start-up 30 s" in done.stdout.splitlines()[-1]
 
 
+@pytest.mark.costly
 def test_a_change_that_only_moves_the_pod_fails(replay_with, tmp_path):
     done = replay_with(MANIFEST + "      nodeSelector: {kubernetes.io/hostname: n2}\n")
     assert done.returncode == 1
@@ -123,6 +130,7 @@ def test_a_change_that_only_moves_the_pod_fails(replay_with, tmp_path):
     result.stdout.fnmatch_lines(["the saved steps hold, but *n2 (instead of n1)*"])
 
 
+@pytest.mark.costly
 def test_a_search_that_is_cut_short_does_not_pass(replay_with, tmp_path, monkeypatch):
     monkeypatch.setattr("wavetank.core.traces.targets.MAX_RUNS", 1)
     done = replay_with(TWO_REPLICAS + BUDGET)

@@ -13,7 +13,7 @@ from wavetank.selftest.conformance.kubelet.real_node import (
     is_sandbox_available,
 )
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.costly
 
 UNSUPPORTED_TESTS = """
 import pytest

@@ -13,7 +13,7 @@ from tools.real_control_plane.replay import simulate
 pytestmark = pytest.mark.usefixtures("shared_starts")
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("name", SCENARIOS)
 def test_only_the_listed_differences_remain(name, simulate_documents):
     scenario, runs, found = SCENARIOS[name], {}, {}

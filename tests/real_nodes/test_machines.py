@@ -14,7 +14,7 @@ from tools.real_nodes.replay import behaviours_of, failure_at_client, play, writ
 from tools.real_nodes.scenario import NAME
 from wavetank.stateful import KubeMachine, requests_succeed
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.costly
 
 PASSES_DESPITE_REAL_FAILURES = {
     "kubelet-single": "Kubernetes 1.35 keeps pods Ready through a restart of the kubelet",

@@ -6,7 +6,7 @@ from tests.real_nodes.suite import CAUSES, FILES, RECORDINGS, SCENARIOS, compare
 from tools.real_nodes.recorder import REQUEST_PERIOD_MS
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("name", SCENARIOS)
 def test_only_the_listed_differences_remain(name, tank_simulation, tmp_path):
     found, timelines = compare(name, tank_simulation, tmp_path)

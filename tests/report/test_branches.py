@@ -61,6 +61,7 @@ def saved_trace(tab, folder):
 # Verdicts.
 
 
+@pytest.mark.costly
 def test_a_claim_is_never_said_to_hold_on_a_branch(tab, tmp_path):
     (tmp_path / "web.yaml").write_text(f"{deployment()}---{SERVICE}")
 
@@ -87,6 +88,7 @@ def test_a_claim_is_never_said_to_hold_on_a_branch(tab, tmp_path):
         assert tab.inner_text("h1") == "no_request_fails is not checked on this branch"
 
 
+@pytest.mark.costly
 def test_a_branch_keeps_an_earlier_violation_as_its_replay_does(tab, tmp_path):
     headline = f"{EARLY_VOTE} is violated in step 1"
     with viewer_server(shipped_trace("raft-R2-election"), tmp_path) as server:
@@ -112,6 +114,7 @@ def test_a_branch_keeps_an_earlier_violation_as_its_replay_does(tab, tmp_path):
     assert position.startswith(tab.inner_text("#position")), "the saved branch has all its steps"
 
 
+@pytest.mark.costly
 def test_convergence_is_checked_only_once_the_branch_has_converged(tab):
     trace = shipped_trace("kube-C1-")
     with viewer_server(trace, None) as server:
@@ -124,6 +127,7 @@ def test_convergence_is_checked_only_once_the_branch_has_converged(tab):
         assert tab.locator("h1 .verdict").count() == 1
 
 
+@pytest.mark.costly
 def test_the_page_of_a_run_saved_without_a_violation_checks_it(opened):
     trace = shipped_trace("raft-R2-election")
     held = empty_trace("raft", trace.config, trace.defect)
@@ -153,6 +157,7 @@ def raft(tab, tmp_path):
         yield server
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("waits_for_server", [False, True])
 def test_a_double_click_takes_one_action(tab, raft, waits_for_server):
     action = tab.locator(".action").first
@@ -170,6 +175,7 @@ def test_a_double_click_takes_one_action(tab, raft, waits_for_server):
     assert position_when_idle(tab) == "step 1 of 1"
 
 
+@pytest.mark.costly
 def test_an_action_of_an_outdated_list_is_not_taken(tab, raft):
     with raft.lock:  # the server is busy
         tab.click(".action >> nth=0")
@@ -178,6 +184,7 @@ def test_an_action_of_an_outdated_list_is_not_taken(tab, raft):
     assert "ignored" in tab.inner_text("#message")
 
 
+@pytest.mark.costly
 def test_a_held_key_takes_one_action(tab, raft):
     tab.focus("#filter")
     for _ in range(3):
@@ -187,6 +194,7 @@ def test_a_held_key_takes_one_action(tab, raft):
     assert position_when_idle(tab) == "step 1 of 1"
 
 
+@pytest.mark.costly
 def test_only_a_command_that_names_the_steps_removes_them(tab, tmp_path):
     trace = shipped_trace("raft-R31-")
     last = len(trace.actions)

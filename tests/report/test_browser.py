@@ -20,6 +20,7 @@ def visible_steps(tab):
     return tab.evaluate("[...document.querySelectorAll('.row')].map(r => Number(r.dataset.step))")
 
 
+@pytest.mark.costly
 def test_a_stale_cache_bug_shows_its_cause_on_opening(opened):
     tab = opened("kube-B1-")
     assert selected_step(tab) == 4
@@ -34,6 +35,7 @@ def test_a_stale_cache_bug_shows_its_cause_on_opening(opened):
     assert cache.count("absent") == 3
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(("address", "step"), [("#step=2", 2), ("#step=99", 15), ("#step=x", 15)])
 def test_url_selects_a_step(opened, address, step):
     tab = opened("raft-R3-leader", address)
@@ -41,6 +43,7 @@ def test_url_selects_a_step(opened, address, step):
     assert tab.inner_text("#position") == f"step {step} of 15"
 
 
+@pytest.mark.costly
 def test_keys_step_search_and_expand(opened):
     tab = opened("kube-B1-")
     for key, step in (("Home", 0), ("ArrowDown", 1), ("j", 2), ("k", 1), ("End", 4)):
@@ -59,6 +62,7 @@ def test_keys_step_search_and_expand(opened):
     assert tab.evaluate("document.activeElement.id") == "tab-Objects"
 
 
+@pytest.mark.costly
 def test_the_cluster_and_the_yaml_follow_the_selected_step(opened):
     tab = opened("kube-B1-")
     assert tab.locator(".unscheduled .pod.Pending").count() == 3
@@ -128,6 +132,7 @@ def test_a_procedures_calls_are_open_and_the_injection_is_marked(opened):
     assert tab.locator("img").count() == 0
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(("prefix", "scheme"), [("kube-B1-", "light"), ("full-R3-", "dark")])
 def test_axe_finds_nothing_serious(opened, prefix, scheme):
     tab = opened(prefix)
@@ -137,6 +142,7 @@ def test_axe_finds_nothing_serious(opened, prefix, scheme):
         assert serious_axe_findings(tab) == []
 
 
+@pytest.mark.costly
 def test_a_report_lists_every_finding_and_opens_its_trace(tab, tmp_path):
     findings = [
         ReportedFinding.of_trace(shipped_trace("kube-B1-")),
@@ -155,6 +161,7 @@ def test_a_report_lists_every_finding_and_opens_its_trace(tab, tmp_path):
         tab.click("#findings")
 
 
+@pytest.mark.costly
 def test_a_cell_of_the_table_leads_to_its_cause_and_its_trace(tab, tmp_path):
     objects = [small.workload(small.container(ports=[{"containerPort": 80}])), small.service()]
     (tmp_path / "app.yaml").write_text(small.as_text(objects))
@@ -193,6 +200,7 @@ def test_headline_shows_the_explanation_as_text(opened):
     assert not layout_problems(tab)
 
 
+@pytest.mark.costly
 def test_headline_draws_an_outage_as_a_bar(opened):
     parts = [OutagePart(30, "<img src=x> is starting", "n1 crashes"), OutagePart(10, "y" * 200)]
     trace = with_section(shipped_trace("kube-B1-"), "Cause", ["web is down"])
@@ -206,6 +214,7 @@ def test_headline_draws_an_outage_as_a_bar(opened):
     assert serious_axe_findings(tab) == []
 
 
+@pytest.mark.costly
 def test_objects_read_by_a_user_invariant_are_shown_first(opened):
     pod = "Pod default/web-1-3"
     tab = opened(evolve(shipped_trace("kube-B1-"), objects_read=(pod,)))

@@ -42,6 +42,7 @@ def lose_update(self):
     assert self.value("n") == "2"
 
 
+@pytest.mark.costly
 def test_the_lanes_of_etcds_clients_have_the_names_of_the_cause(page_of):
     tab = page_of(lose_update)
     assert "client 1 (increment) is overtaken" in tab.inner_text("#headline")
@@ -70,6 +71,7 @@ def test_a_watch_is_in_the_lane_of_the_client_that_has_opened_it(page_of):
     assert "→ client 1 (follow): " in label
 
 
+@pytest.mark.costly
 def test_each_client_of_kubectl_has_a_lane(page_of):
     def go(self):
         def claim(name):
@@ -86,6 +88,7 @@ def test_each_client_of_kubectl_has_a_lane(page_of):
         assert any(e.startswith(name) and e.endswith(owner) for e in labels(tab, "patch Config"))
 
 
+@pytest.mark.costly
 def test_a_later_response_of_an_api_server_goes_to_its_client(page_of):
     class Hosts(Kube):
         control_plane = ControlPlaneConfig(hosts=1)
@@ -107,6 +110,7 @@ def lose_reply(self):
         assert self.state.get("ConfigMap", "a") is None
 
 
+@pytest.mark.costly
 def test_a_lost_reply_is_not_drawn_as_delivered(page_of):
     tab = page_of(lose_reply, Kube, lost_replies=True)
     (label,) = labels(tab, "201 Created")
@@ -156,6 +160,7 @@ def broken_watch(self):
         assert not watch.poll().canceled
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("procedure", "loses", "event", "label"),
     [

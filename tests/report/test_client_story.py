@@ -57,6 +57,7 @@ def lose_update(self):
     assert self.stored() == "2"
 
 
+@pytest.mark.costly
 def test_arrows_carry_their_values(opened):
     tab = opened(saved_failure(lose_update, Kube))
     assert lanes(tab)[:3] == ["client 1 (add_one)", "client 2 (add_one)", "the test"]
@@ -69,6 +70,7 @@ def test_arrows_carry_their_values(opened):
     assert "→ client 1 (add_one): 200 OK" in label
 
 
+@pytest.mark.costly
 def test_the_events_of_a_watch_go_to_the_lane_that_opened_it(opened):
     def go(self):
         version = self.prepare()
@@ -120,6 +122,7 @@ def lead_twice(self):
     self.concurrently(lead, stand_by, pause=0, cut_off=30, stop_after=10)
 
 
+@pytest.mark.costly
 def test_a_cut_off_and_its_waiting_request_are_faults_in_the_clients_lane(opened):
     tab = opened(saved_failure(lead_twice, Kube))
     assert faults(tab) == ["cut-off of client 1", "waiting request of client 1"]
@@ -132,6 +135,7 @@ def test_a_cut_off_and_its_waiting_request_are_faults_in_the_clients_lane(opened
     assert labels(tab, "waiting")
 
 
+@pytest.mark.costly
 def test_a_caught_assertion_is_marked_where_it_failed(opened):
     trace = saved_failure(lead_twice, Kube)
     tab = opened(trace)
@@ -164,6 +168,7 @@ def test_an_impossible_record_is_bad_input(edit, message):
         load_trace(json.dumps(data), "trace.json", to_view=True)
 
 
+@pytest.mark.costly
 def test_a_kill_is_a_fault_in_the_clients_lane(opened):
     def go(self):
         def bill():
@@ -177,6 +182,7 @@ def test_a_kill_is_a_fault_in_the_clients_lane(opened):
     assert notes_in_lane(tab, "client 2") == ["killed"]
 
 
+@pytest.mark.costly
 def test_a_lease_of_etcd_is_shown_without_the_replication(opened):
     def go(self):
         def hold():
@@ -194,6 +200,7 @@ def test_a_lease_of_etcd_is_shown_without_the_replication(opened):
     assert faults(tab) == ["pause of client 1"]
 
 
+@pytest.mark.costly
 def test_a_lease_object_shows_its_times_and_no_other_spelling_of_one():
     def go(self):
         def spec(holder, second):
@@ -210,6 +217,7 @@ def test_a_lease_object_shows_its_times_and_no_other_spelling_of_one():
     assert fields == {"spec.holderIdentity", "spec.acquireTime", "spec.renewTime"}
 
 
+@pytest.mark.costly
 def test_a_branch_keeps_its_lanes(tab, opened, tmp_path):
     with viewer_server(saved_failure(lose_update, Kube), tmp_path / "saved") as server:
         tab.goto(server.url)

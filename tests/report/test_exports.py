@@ -48,6 +48,7 @@ def parse_itf():
         yield lambda text: trace_from_json(json.loads(text))
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("prefix", SPREAD)
 def test_mermaid_parses_the_diagram(parse_mermaid, prefix):
     text = render_mermaid(shipped_trace(prefix))
@@ -99,6 +100,7 @@ def test_itf_holds_typed_objects_and_no_bare_numbers_or_nulls(parse_itf):
     assert {type(leaf) for leaf in leaves(json.loads(text)["states"])} <= {str, bool}
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(("format", "start"), [("mermaid", "sequenceDiagram"), ("itf", '{"#meta"')])
 def test_an_export_replaces_only_an_earlier_export(format, start, tmp_path, capsys):
     command = ["show", str(shipped_traces("raft-R26-")[0]), "--format", format, "-o"]

@@ -129,7 +129,7 @@ def test_the_server_refuses_foreign_and_malformed_requests(tmp_path):
         assert [path.parent for path in tmp_path.rglob("*.json")] == [tmp_path / "traces"]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_command_serves_manifests_and_stops_on_ctrl_c(tmp_path):
     command = ["show", "--interactive", str(ROOT / "examples" / "port"), "--save", str(tmp_path)]
     with subprocess.Popen(
@@ -162,7 +162,7 @@ def test_bad_arguments_get_one_error(arguments, error, capsys):
     assert error in capsys.readouterr().err
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_branching_by_mouse(tab, tmp_path):
     with viewer_server(shipped_trace("kube-B1-"), tmp_path) as server:
         tab.goto(server.url)
@@ -197,7 +197,7 @@ def test_branching_by_mouse(tab, tmp_path):
         assert "is violated" in tab.inner_text("h1")
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_branching_by_keyboard(tab, tmp_path):
     with viewer_server(empty_trace("raft", model_named("raft").config()), tmp_path) as server:
         tab.goto(server.url)
@@ -220,7 +220,7 @@ def test_branching_by_keyboard(tab, tmp_path):
     assert [(action.kind(), action.member) for action in saved.actions] == [("time_out", 2)]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_branch_after_a_skipped_step_is_saved_without_it(tmp_path):
     trace = shipped_trace("kube-B1-")
     stale = evolve(trace, actions=(Restart("scheduler"), *trace.actions), digests=())

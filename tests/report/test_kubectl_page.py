@@ -16,7 +16,7 @@ from wavetank.report.page import _read_asset
 from wavetank.report.page_data import build_page_data
 from wavetank.report.viewer.session import InteractiveSession
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.costly
 
 MARKUP = "<img/src=x>"
 

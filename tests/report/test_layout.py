@@ -25,6 +25,7 @@ PATHS = (
 )
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("path", PATHS, ids=lambda path: path.stem)
 def test_no_label_overlaps_or_is_clipped(opened, path):
     tab = opened(read_trace(path))
@@ -48,6 +49,7 @@ def test_the_check_detects_a_broken_layout(opened, style, problem):
     assert any(each.startswith(problem) for each in layout_problems(tab))
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("calls", [4, 60])
 def test_the_steps_get_two_thirds_of_the_height_beside_the_whole_cause(opened, tab, calls):
     tab.set_viewport_size({"width": 1400, "height": 900})
@@ -61,6 +63,7 @@ def test_the_steps_get_two_thirds_of_the_height_beside_the_whole_cause(opened, t
     assert layout_problems(tab) == []
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("loses_quorum", "titles"),
     [
@@ -86,6 +89,7 @@ def test_the_lanes_follow_the_obstacle_and_not_the_message(
     assert layout_problems(tab) == []
 
 
+@pytest.mark.costly
 def test_a_long_rollout_has_a_lane_for_each_component_that_changes_it(opened, tank_simulation):
     cluster = tank_simulation(check_model=False)
     assert cluster.kubectl.scale("web", 5)

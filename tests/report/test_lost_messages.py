@@ -12,7 +12,7 @@ from wavetank.model.network.messages import Network
 from wavetank.model.raft.group.links import Drop
 from wavetank.report.timeline import Timeline
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.costly
 
 DRAWN_LOSSES = """() => {
   const texts = [];

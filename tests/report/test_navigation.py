@@ -26,6 +26,7 @@ TEXTS_NOT_FOUND = """() => {
 """Searches for each text in the chart. Returns their number, and those whose step then vanishes."""
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("prefix", ["kube-B1-", "raft-R3-leader", "etcd-E17-"])
 def test_search_finds_every_text_of_a_step(opened, prefix):
     tab = opened(prefix)
@@ -37,6 +38,7 @@ def test_search_finds_every_text_of_a_step(opened, prefix):
     assert missing == []
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("prefix", "text"), [("raft-R2-election", "fault: crash"), ("kube-B1-", "200  ok")]
 )
@@ -63,6 +65,7 @@ def with_long_headline(trace):
     return with_section(with_section(trace, "Cause", ["a reason"] * 40), "Calls", ["a call"] * 40)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(("width", "height"), [(800, 700), (400, 600), (700, 320)])
 def test_the_selected_step_is_in_view_in_a_small_window(opened, tab, width, height):
     tab.set_viewport_size({"width": width, "height": height})
@@ -76,6 +79,7 @@ def test_the_selected_step_is_in_view_in_a_small_window(opened, tab, width, heig
     assert layout_problems(tab) == serious_axe_findings(tab) == []
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("width", [1280, 600])
 @pytest.mark.parametrize("label", ["Violation", "Details"])
 def test_a_column_of_the_headline_scrolls_with_the_arrow_keys(opened, tab, width, label):
@@ -88,6 +92,7 @@ def test_a_column_of_the_headline_scrolls_with_the_arrow_keys(opened, tab, width
     assert selected_step(tab) == 2
 
 
+@pytest.mark.costly
 def test_all_steps_open_and_the_keys_still_select(opened):
     tab = opened("raft-R31-")
     last = selected_step(tab)
@@ -121,6 +126,7 @@ def test_abridged_rounds_keep_their_elections(opened):
     assert all(f"becomes leader in term {term}" in text for term in (13, 16, 19))
 
 
+@pytest.mark.costly
 def test_the_configuration_has_no_python_syntax(opened):
     tab = opened("kube-I20-")
     tab.click("#tab-Config")

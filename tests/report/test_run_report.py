@@ -31,7 +31,7 @@ def embedded_report(path):
     return json.loads(re.search(r'type="application/json">(.*?)</script>', path.read_text())[1])
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_hunt_writes_its_counterexample(tmp_path, capsys):
     page = tmp_path / "report.html"
     command = ["hunt", "--defect", "B1", "--steps", "20000", "--no-save", "--format", "json"]
@@ -42,7 +42,7 @@ def test_hunt_writes_its_counterexample(tmp_path, capsys):
     assert finding["trace"]["defect"]["id"] == "B1"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_check_writes_its_findings_with_their_traces(tmp_path):
     (tmp_path / "app.yaml").write_text(BLOCKED_DRAIN)
     page = tmp_path / "report.html"
@@ -52,7 +52,7 @@ def test_check_writes_its_findings_with_their_traces(tmp_path):
     assert any("PodDisruptionBudget" in " ".join(each["lines"]) for each in shown)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_trace_of_each_cell_ends_in_its_violation(tmp_path):
     service = "{selector: {app: web}, ports: [{port: 80}]}"
     service = f"apiVersion: v1\nkind: Service\nmetadata: {{name: web}}\nspec: {service}"

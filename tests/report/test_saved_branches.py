@@ -17,7 +17,7 @@ from wavetank.report.page_data import build_page_data
 from wavetank.report.viewer.session import InteractiveSession, empty_trace
 from wavetank.stateful import procedure
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.costly
 
 DRAIN = "node_drain_completes"
 """The trace of F5 ends in a livelock of this. From its initial state, the cluster converges."""

@@ -18,7 +18,7 @@ ONE_HOST = replace(
 )
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_default_test_refutes_what_the_brute_force_refutes():
     writes, controllers = find_claims(ONE_HOST)
     assert writes.measure == "writes"
@@ -27,7 +27,7 @@ def test_the_default_test_refutes_what_the_brute_force_refutes():
     assert explain_miss(ONE_HOST, controllers)[0][0] == "one disturbance"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_script_injects_a_fault_in_a_wait_of_the_procedure():
     runbook = ("if self.etcdctl.member_remove(3):", "    self.run_for(20)")
     plane = replace(ONE_HOST, topology={"hosts": 3}, runbook=runbook)

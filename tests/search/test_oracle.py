@@ -38,7 +38,7 @@ def claims_of(seed):
     return {claim.measure: claim for claim in find_claims(generate(seed))}
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("seed", SEEDS)
 def test_the_default_test_refutes_what_the_sampler_refutes(seed):
     assert claims_of(seed)
@@ -46,7 +46,7 @@ def test_the_default_test_refutes_what_the_sampler_refutes(seed):
         assert default_verdict(generate(seed), claim) == (REFUTED, ""), claim
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_oracle_notices_a_search_that_does_not_vary_durations():
     application, claim = generate(SIDECAR), claims_of(SIDECAR)["serving pods"]
     assert default_verdict(application, claim, vary=()) == (PASSED, "")
@@ -80,7 +80,7 @@ def test_each_wide_seed_has_its_feature(name, words):
         assert any(word in repr(each.objects) for word in words) and each.disturbances <= 3
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_wide_claim_needs_a_disturbance_and_is_refuted():
     application = generate(VOLUMES)
     claims = find_claims(application, samples=2)
@@ -130,7 +130,7 @@ def test_the_longest_violation_is_measured(changes, longest):
     assert longest_below(changes, 1) == longest
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(("strategy", "survives"), [("RollingUpdate", True), ("Recreate", False)])
 def test_brute_force_agrees_with_a_cell_of_the_table(strategy, survives):
     application = generate(DRAINED)

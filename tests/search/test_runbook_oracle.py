@@ -18,7 +18,7 @@ def test_each_kind_of_mutation():
     }
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("name", "mutation", "need"),
     [
@@ -42,7 +42,7 @@ def test_each_operand_of_a_guard_is_mutated():
     assert found["line 2: in operand 1, swap with the next"].startswith("if not self.go()")
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("name", ["replace_member", "surge_roll", "worker_reboot"])
 def test_the_brute_force_can_play_a_procedure_with_helpers(tmp_path, name):
     copy_safe_runbooks(tmp_path)

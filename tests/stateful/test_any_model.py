@@ -35,7 +35,7 @@ def hypothesis_settings(examples: int, steps: int = 10):
     )
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("name", huntable_model_names())
 def test_a_generated_machine_holds(name: str) -> None:
     built = machine(name)
@@ -45,7 +45,7 @@ def test_a_generated_machine_holds(name: str) -> None:
     )
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("name", ["R2", "R13", "B7"])
 def test_generated_machine_finds_an_injected_bug_and_reports_the_run(name: str) -> None:
     defect, runs = defect_named(name), []
@@ -72,7 +72,7 @@ def test_on_run_gets_a_passing_run_without_the_steps_of_its_recovery() -> None:
         assert (state, run.recovery.verdict, run.inherited) == (run.state, "reached", 0)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_without_invariants_it_tests_nothing_unless_on_run_is_given() -> None:
     model = model_named("raft")
 

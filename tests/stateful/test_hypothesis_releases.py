@@ -73,7 +73,7 @@ def test_an_outage_is_found_and_its_trace_replays(tmp_path):
     assert machine.replay_trace(caught.value.wavetank_trace).findings
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_fixed_manifest_passes(tmp_path):
     machine = shop_machine(tmp_path, "RollingUpdate")
     machine.max_disturbances = 1  # tests of the search play pairs; this one is about Hypothesis
@@ -106,7 +106,7 @@ def test_bundles_and_drawn_arguments_work():
         run(Sizes, 30)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_machine_drives_a_hunt():
     result = HuntRequest.of(model="raft", plain=True, driver="machine", budget="500").carry_out()
     assert result.steps >= 500
@@ -137,7 +137,7 @@ def test_a_machine_is_rejected_if_an_overridden_method_is_gone(monkeypatch, name
         type("Mine", (RaftMachine,), {})
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_test_stops_if_hypothesis_bypasses_the_check_of_invariants(monkeypatch):
     monkeypatch.delattr(ModelMachine, "check_invariants")
     with pytest.raises(BadInput, match=r"does not call RuleBasedStateMachine\.check_invariants"):

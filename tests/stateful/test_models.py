@@ -62,8 +62,8 @@ class ShortNetwork(NetworkMachine):
 TestShortNetwork = ShortNetwork.TestCase
 TestFull = Full.TestCase
 
-TestRaft = pytest.mark.slow(Raft.TestCase)
-TestEtcd = pytest.mark.slow(Etcd.TestCase)
-TestKube = pytest.mark.slow(Kube.TestCase)
-TestNetwork = pytest.mark.slow(Network.TestCase)
-TestGeneratedFull = pytest.mark.slow(GeneratedFull.TestCase)
+TestRaft = pytest.mark.costly(Raft.TestCase)
+TestEtcd = pytest.mark.costly(Etcd.TestCase)
+TestKube = pytest.mark.costly(Kube.TestCase)
+TestNetwork = pytest.mark.costly(Network.TestCase)
+TestGeneratedFull = pytest.mark.costly(GeneratedFull.TestCase)

@@ -29,6 +29,7 @@ class OnlyOwnRules:
     faults = {}
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("base", [EtcdMachine, KubeMachine])
 def test_each_procedure_runs_once_and_the_run_ends(base):
     runs = []

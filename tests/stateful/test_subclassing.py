@@ -87,6 +87,7 @@ def test_a_false_invariant_is_shrunk_to_its_cause():
     assert trace.evidence[1] == "a surge pod"
 
 
+@pytest.mark.costly
 def test_restrictions_hold_in_every_run(app):
     kinds = set()
 
@@ -104,6 +105,7 @@ def test_restrictions_hold_in_every_run(app):
     assert not kinds & {"scale", "roll_out", "delete_pod", "cordon", "crash", "cut_node"}
 
 
+@pytest.mark.costly
 def test_without_faults_no_node_is_lost_however_slow_its_kubelet_is():
     class Slow(QuietMachine):
         only_invariants = None
@@ -134,6 +136,7 @@ def test_without_faults_no_node_is_lost_however_slow_its_kubelet_is():
     run(Crashed, 2)
 
 
+@pytest.mark.costly
 def test_rules_with_their_own_state_are_shrunk_and_replayed():
     class Scaling(QuietMachine):
         @initialize(start=st.integers(1, 2))
@@ -169,6 +172,7 @@ def test_an_assert_in_a_rule_keeps_the_objects_that_it_drew():
     assert call.text.startswith("delete_a_pod(data=[Pod default/web-")
 
 
+@pytest.mark.costly
 def test_shrinking_keeps_the_rule_that_fills_a_bundle():
     class Bundles(QuietMachine):
         names = Bundle("names")
@@ -190,6 +194,7 @@ def test_shrinking_keeps_the_rule_that_fills_a_bundle():
     ]
 
 
+@pytest.mark.costly
 def test_a_rules_own_operations_and_faults_are_outside_the_limits():
     class Busy(QuietMachine):
         only_invariants = None
@@ -214,6 +219,7 @@ def test_a_rules_own_operations_and_faults_are_outside_the_limits():
     assert without_the_class.state.objects(Job)[0].status.succeeded == 1
 
 
+@pytest.mark.costly
 def test_teardown_sees_the_converged_cluster_and_its_failure_is_shrunk():
     class Final(QuietMachine):
         user_operations = ["scale"]
@@ -228,6 +234,7 @@ def test_teardown_sees_the_converged_cluster_and_its_failure_is_shrunk():
     assert len(trace.actions) == 1
 
 
+@pytest.mark.costly
 def test_a_built_in_invariant_finds_an_injected_bug_and_can_be_deselected():
     class Buggy(RaftMachine):
         defect = "R3"
@@ -243,6 +250,7 @@ def test_a_built_in_invariant_finds_an_injected_bug_and_can_be_deselected():
     run(Skipping, 5)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("base", "fault"),
     [
@@ -299,6 +307,7 @@ def test_a_wrong_option_is_one_clear_error(options, message):
         run(type(KubeMachine)("Wrong", (KubeMachine,), options))
 
 
+@pytest.mark.costly
 def test_a_misspelt_option_is_an_error():
     class Typo(KubeMachine):
         start_converge = True

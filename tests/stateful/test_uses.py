@@ -95,6 +95,7 @@ SHORT_START = (
 )
 
 
+@pytest.mark.costly
 @pytest.mark.usefixtures("whole_search")
 @pytest.mark.parametrize(
     ("base", "body", "claim"),
@@ -179,6 +180,7 @@ def test_an_invariant_of_another_test_widens_only_the_machines_that_check_it():
     )
 
 
+@pytest.mark.costly
 def test_a_runbook_that_replaces_a_host_keeps_its_slice():
     class Replace(Etcd):
         control_plane = ControlPlaneConfig(hosts=3)
@@ -208,6 +210,7 @@ def rebooting(only_in_random_runs):
     return Reboots
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("has_runner", [True, False])
 @pytest.mark.parametrize("only_in_random_runs", [False, True])
 def test_a_failure_after_widening_replays(only_in_random_runs, has_runner, monkeypatch):
@@ -260,6 +263,7 @@ class Reads(TwoHosts):
         self.workers.reboot("n1")
 
 
+@pytest.mark.costly
 @pytest.mark.usefixtures("whole_search")
 def test_a_use_in_a_forked_worker_widens_the_search(monkeypatch):
     monkeypatch.setattr("wavetank.stateful.searches.parallel_timelines.SECONDS_BEFORE_WORKERS", 0)

@@ -367,7 +367,7 @@ def test_an_account_with_its_own_binding_is_not_suggested(tmp_path):
     assert "did you mean" not in found.story[0]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_check_reports_rejected_pods_once(tmp_path):
     objects = [namespace(enforce="restricted"), deployment(replicas=2), service(), cron_job()]
     result = check([write(tmp_path, objects)], budget="20")

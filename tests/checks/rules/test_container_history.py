@@ -344,7 +344,7 @@ def test_table_uses_the_start_of_each_workload():
     assert line == "start-up is as long as in the dump: web 78 s, api 5 s"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_change_and_a_written_test_use_the_starts_of_a_dump():
     others = pod(SLOW, app="api", startup=5), workload(SLOW, name="api")
     manifests = read([*dump(pod(SLOW, startup=78)), *others, service()])

@@ -117,7 +117,7 @@ def test_a_budget_in_seconds_bounds_shrinking_too(folder: Path, capsys: Printed,
     assert 20 <= json.loads(capsys.readouterr().out)["seconds"] < 21
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_command_that_is_printed_replays_from_any_folder(
     wavetank: Wavetank, tmp_path: Path
 ) -> None:

@@ -37,7 +37,7 @@ def test_empty_file_is_bad_input(name: str, capsys: Printed) -> None:
     assert main(["check", str(MANIFESTS / f"{name}.yaml")]) == 2
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_unsimulated_workloads_do_not_pass(tmp_path: Path, capsys: Printed) -> None:
     old = {"apiVersion": "apps.openshift.io/v1", "kind": "DeploymentConfig"}
     old |= {"metadata": {"name": "old"}, "spec": {"template": {"spec": {"containers": []}}}}
@@ -89,7 +89,7 @@ def test_names_of_objects_are_not_read_as_markup(capsys: Printed) -> None:
     assert "Traceback" not in capsys.readouterr().err
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("command", ["check", "feasible"])
 def test_non_utf8_stdin_is_bad_input(command: str) -> None:
     environment = {**os.environ, "PYTHONPATH": str(ROOT), "LC_ALL": "C", "PYTHONUTF8": "0"}

@@ -10,7 +10,7 @@ from wavetank.core.models import model_named
 from wavetank.core.traces.replay import defect_of, replay, run_enabled_steps
 from wavetank.core.traces.trace_file import read_trace
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.costly
 
 PACKAGES = [
     f"wavetank.model.controllers.{x}" for x in ("deployment", "deployment_scaling", "replica_set")

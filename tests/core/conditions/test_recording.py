@@ -229,7 +229,7 @@ def test_source_edit_and_recording_combine_in_either_order(sample, edit_first):
     assert sample.inner.__code__ == original
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_keys_survive_moved_lines_and_the_cache_follows_the_source(sample, tmp_path):
     with record() as before:
         pass
@@ -259,7 +259,7 @@ def test_the_cache_survives_an_unwritable_directory_and_a_damaged_file(tmp_path,
     assert load() == expected
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_nested_recording_is_refused(sample):
     with record(), pytest.raises(RuntimeError, match="already being recorded"), record():
         pass

@@ -20,7 +20,7 @@ def test_every_expressible_bug_of_the_sample_is_written(folder):
     assert expressible == set(BUGS[folder])
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(("folder", "name"), [(each, name) for each in SETS for name in BUGS[each]])
 def test_a_witness_shows_harm_only_with_its_bug(folder, name):
     witness = import_module(f"{folder.replace('/', '.')}.witnesses.{name.lower()}")

@@ -9,7 +9,7 @@ from wavetank.core.defects.bank import all_defects, put_back
 BENCHMARK = [defect for defect in all_defects() if defect.is_benchmark]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("defect", BENCHMARK, ids=lambda defect: defect.id)
 def test_run_shows_harm_only_with_the_defect(defect):
     run = import_module(f"tests.core.defects.upstream.{defect.id.lower()}")

@@ -34,7 +34,7 @@ BROKEN = {
 }
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(("body", "said"), BROKEN.values(), ids=BROKEN)
 def test_crashing_controller_is_reported_once_and_check_finishes(
     wavetank: Callable[..., Any],

@@ -24,7 +24,7 @@ def append(file, text):
     file.write_text(file.read_text() + text)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("model", MODELS)
 def test_the_first_reconcile_is_disturbed_although_the_hunt_starts_converged(
     wavetank, tmp_path, model
@@ -35,7 +35,7 @@ def test_the_first_reconcile_is_disturbed_although_the_hunt_starts_converged(
     assert "ConfigMap default/main-b is missing" in done.stdout, done.stdout + done.stderr
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("model", ["kube", "network"])
 def test_what_a_controller_creates_during_the_warm_up_is_known(wavetank, tmp_path, model):
     write_project(tmp_path, "never updates")
@@ -44,7 +44,7 @@ def test_what_a_controller_creates_during_the_warm_up_is_known(wavetank, tmp_pat
     assert "ConfigMap default/main-a is out of date" in done.stdout, done.stdout + done.stderr
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("is_fixed", [False, True])
 @pytest.mark.parametrize(
     ("bug", "evidence"),
@@ -61,7 +61,7 @@ def test_a_bug_is_found_and_its_twin_passes(wavetank, tmp_path, bug, evidence, i
     assert is_fixed or evidence in done.stdout
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_final_status_is_no_lock(wavetank, tmp_path):
     write_project(tmp_path, "fails for good")
     only = ("--invariant", "controller_completes_interrupted_reconcile")
@@ -69,14 +69,14 @@ def test_a_final_status_is_no_lock(wavetank, tmp_path):
     assert done.returncode == 0, done.stdout + done.stderr
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_renewals_of_its_lease_are_not_a_controllers_writes(wavetank, tmp_path):
     write_project(tmp_path, "never updates", is_fixed=True)
     done = wavetank(*HUNT, *MODELS["leader election"], "--steps", "300")
     assert done.returncode == 0, done.stdout + done.stderr
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_what_the_small_cluster_omits_causes_no_failure(wavetank, tmp_path):
     write_project(tmp_path, "reads what it does not watch", has_web=True)
     append(tmp_path / "mine.py", CLAIM)
@@ -85,7 +85,7 @@ def test_what_the_small_cluster_omits_causes_no_failure(wavetank, tmp_path):
     assert done.returncode == 0, done.stdout + done.stderr
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_failure_that_needs_an_edit_and_an_omitted_object_is_dismissed(wavetank, tmp_path):
     write_project(tmp_path, "reads a workload for an edit", has_web=True)
     limits = ("--faults", "none", "--user-operations", "apply", "--steps", "300")
@@ -93,7 +93,7 @@ def test_a_failure_that_needs_an_edit_and_an_omitted_object_is_dismissed(wavetan
     assert done.returncode == 0, done.stdout + done.stderr
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_controller_that_raises_only_in_the_recovery_phase_is_reported(wavetank, tmp_path):
     write_project(tmp_path, "raises on a timer")
     done = wavetank(*HUNT, "--steps", "200")
@@ -101,7 +101,7 @@ def test_a_controller_that_raises_only_in_the_recovery_phase_is_reported(wavetan
     assert "expired" in done.stdout
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_an_error_that_needs_running_pods_is_not_dismissed(wavetank, tmp_path):
     write_project(tmp_path, "raises for ready pods after an edit", has_web=True, owns="Deployment")
     done = wavetank(*HUNT, "--steps", "200")
@@ -117,7 +117,7 @@ def controller_gets_no_error(memory, answer):
 """
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_history_of_the_users_begins_at_the_converged_start(wavetank, tmp_path):
     write_project(tmp_path, "never updates", is_fixed=True)
     append(tmp_path / "mine.py", NO_ERRORS)
@@ -127,7 +127,7 @@ def test_a_history_of_the_users_begins_at_the_converged_start(wavetank, tmp_path
     assert "a request has failed" in wavetank(*HUNT, *limits).stdout
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_trace_of_a_small_cluster_holds_after_the_fix(wavetank, tmp_path):
     write_project(tmp_path, "never updates", has_web=True)
     controller = tmp_path / "mine.py"

@@ -139,7 +139,7 @@ def test_a_configuration_without_faults_gets_none(load):
     assert Restrictions().apply(model_named("kube"), config) == config
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_fault_can_be_added_to_each_model(load):
     load(RACKS.replace('add_rule("kube",', f"for model in {MODELS}: add_rule(model,"))
     model, state, outage = start_with_rack_outage("full", rack_outage=1)
@@ -170,7 +170,7 @@ def test_a_mistake_is_reported_with_its_file_and_line(load, old, new, message):
         load(RACKS.replace(old, new))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("model", MODELS)
 def test_custom_fault_is_listed_hunted_and_replayed(wavetank, tmp_path, model):
     (tmp_path / "racks.py").write_text(RACKS + TWO_SERVE)
@@ -212,7 +212,7 @@ TestDrawn, TestInjected = Drawn.TestCase, Injected.TestCase
 """
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_machines_inject_a_custom_fault_and_their_traces_replay(tmp_path):
     (tmp_path / "test_racks.py").write_text(RACKS + MACHINES)
     for arguments in (["test_racks.py", "--hypothesis-seed=1"], ["traces"]):
@@ -240,7 +240,7 @@ def test_control_plane(tank):
 """
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_test_functions_meet_a_custom_fault_and_their_traces_replay(tmp_path):
     (tmp_path / "test_racks.py").write_text(RACKS + TEST_FUNCTIONS)
     for target in ("test_racks.py", "traces"):

@@ -26,7 +26,7 @@ class Leaf:
 """
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("example", COMMANDS)
 def test_functions_may_be_annotated_with_names_that_are_not_imported(wavetank, tmp_path, example):
     source = (EXAMPLES / f"{example}.py").read_text()

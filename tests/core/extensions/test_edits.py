@@ -135,7 +135,7 @@ def test_controller_bug_is_reported_with_its_field(said: str, tmp_path: Path) ->
     assert said in done.stdout, done.stderr
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_singleton_holds_and_the_verdict_lists_unchanged_fields(
     wavetank: Callable[..., Any], tmp_path: Path
 ) -> None:

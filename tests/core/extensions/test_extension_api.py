@@ -83,6 +83,7 @@ def a_till_holds_three(shop: Shop) -> Iterator[str]:
 '''
 
 
+@pytest.mark.costly
 def test_custom_model_is_hunted_listed_replayed_shrunk_and_shown(
     wavetank: Callable[..., Any], tmp_path: Path
 ) -> None:
@@ -105,6 +106,7 @@ def test_custom_model_is_hunted_listed_replayed_shrunk_and_shown(
     assert "the trace needs --with shop.py" in without.stderr
 
 
+@pytest.mark.costly
 def test_custom_model_is_checked_against_the_whole_contract(tmp_path: Path) -> None:
     (tmp_path / "shop.py").write_text(MODEL_SOURCE)
     command = [

@@ -53,7 +53,7 @@ VIOLATED = {
 }
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(("text", "evidence"), VIOLATED.values(), ids=VIOLATED)
 def test_a_failed_assert_is_a_violation(hunt, text, evidence):
     done = hunt(text)
@@ -184,7 +184,7 @@ def test_built_in_invariants_have_a_docstring_and_a_source():
             assert invariant.source and invariant.check.__doc__, invariant.name
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_converged_invariant_is_not_checked_during_full_model_warm_up(wavetank, tmp_path):
     text = (
         "from wavetank import always\n@always('kube')\ndef enough_pods(cluster):\n"

@@ -230,6 +230,7 @@ def test_a_typical_mistake_is_found(name: str, tmp_path: Path) -> None:
     assert "website-controller" in found
 
 
+@pytest.mark.costly
 def test_controller_may_write_timestamps_and_heartbeats(tmp_path: Path) -> None:
     body = """
     if site is not None and there is None and not is_deleting(site):
@@ -242,6 +243,7 @@ def test_controller_may_write_timestamps_and_heartbeats(tmp_path: Path) -> None:
     assert first_finding(source, tmp_path) == ""
 
 
+@pytest.mark.costly
 def test_tutorial_fixes_one_bug_after_another(tmp_path: Path) -> None:
     example = (ROOT / "examples" / "own_controller.py").read_text(encoding="utf-8")
     (corrected,) = re.findall(r"(?ms)^```python\n(# website_controller\.py\n.*?)^```$", PAGE)

@@ -26,7 +26,7 @@ def test_ordinary_text_is_unchanged():
 PIECES = [*":#[\n X-+*@1a\r", "::", "##", "--- ", "- ", "error::", "@@ -", "vso"]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @settings(max_examples=200, database=None)
 @given(st.lists(st.sampled_from(PIECES)).map("".join))
 def test_escaping_twice_changes_nothing_more(text):

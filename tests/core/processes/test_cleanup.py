@@ -101,7 +101,7 @@ def test_an_interrupt_after_a_name_is_reserved_leaves_the_whole_file(tmp_path, m
     assert [each.read_text() for each in tmp_path.iterdir()] == ["text"]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_an_interrupted_session_is_recorded_and_judged(tmp_path):
     client = ["sh", "-c", "kill -TERM $PPID; exec sleep 600"]
     command = [sys.executable, "-m", "wavetank", "serve", "--record", "a.json", "--", *client]
@@ -124,7 +124,7 @@ print(main(explore), main([*explore, "--jobs", "2"]), main(["live"]), file=sys.s
 """
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_without_posix_a_command_runs_or_names_the_platforms(tmp_path):
     command = [sys.executable, "-c", WITHOUT_POSIX]
     done = subprocess.run(command, env=ENVIRONMENT, cwd=tmp_path, capture_output=True, text=True)

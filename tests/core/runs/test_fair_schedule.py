@@ -64,7 +64,7 @@ def test_skipped_polls_would_have_found_nothing(disturbances, monkeypatch):
     assert few < many / 3
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_livelock_under_a_lasting_fault_takes_few_steps_for_each_tick():
     """The ReplicaSet controller misses the deletion, and replaces each pod that is collected."""
     config = Restrictions(True, {"break_watch": 1}, ["delete_object"]).apply(KUBE, KubeConfig())

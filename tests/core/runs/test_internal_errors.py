@@ -71,6 +71,7 @@ REQUESTS = {
 }
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("is_concurrent", [False, True])
 @pytest.mark.parametrize("route", REQUESTS)
 def test_no_handler_swallows_a_bug_in_a_server_or_a_client(monkeypatch, route, is_concurrent):
@@ -118,6 +119,7 @@ def test_a_failed_assert_in_a_client_is_internal(tank_simulation):
         read_anyway(cluster)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("handler", ["handle_update", "handle_binding"])
 def test_a_bug_in_a_program_of_the_model_is_no_counterexample(monkeypatch, handler):
     def body(self):
@@ -161,6 +163,7 @@ def test_a_bug_between_the_rules_is_no_counterexample(monkeypatch):
     assert not is_counterexample(error)
 
 
+@pytest.mark.costly
 def test_a_bug_that_only_shrinking_meets_does_not_hide_the_failure(monkeypatch):
     def body(self):
         assert not self.etcd_client().put("a", "1")
@@ -178,6 +181,7 @@ def allocate():
     return bytearray(sys.maxsize // 2)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     "body", [lambda self: allocate(), lambda self: self.concurrently(allocate, self.increment)]
 )
@@ -219,6 +223,7 @@ MISTAKES = [
 ]
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(("kind", "mistake"), MISTAKES)
 def test_a_mistake_of_the_users_stays_what_it_is(kind, mistake):
     with pytest.raises(kind) as caught:
@@ -233,6 +238,7 @@ def test_bad_input_stays_bad_input(tank_simulation):
         tank_simulation().kubectl.scale(None, 1)
 
 
+@pytest.mark.costly
 def test_a_misspelled_condition_gets_a_suggestion():
     def body(self):
         self.kubectl.scale("web", 2)  # a failure without a step has no trace
@@ -291,6 +297,7 @@ def test_an_init_without_super_is_bad_input(tank_simulation):
             tank_simulation(machine=machine)
 
 
+@pytest.mark.costly
 def test_an_invariant_that_raises_while_a_server_waits_is_a_counterexample():
     class Checked(machine_of(lambda self: self.put("a", "x"), Etcd)):
         @invariant()
@@ -361,6 +368,7 @@ def test_plain(tank_simulation, marked):
 """
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(("trouble", "text"), [("bug", "a bug in"), ("memory", "out of memory")])
 def test_pytest_and_replay_report_it_as_internal(tmp_path, monkeypatch, wavetank, trouble, text):
     (tmp_path / "test_reader.py").write_text(PROJECT)

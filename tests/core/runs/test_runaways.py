@@ -28,6 +28,7 @@ def after_flip(kind, field):
     return run
 
 
+@pytest.mark.costly
 def test_time_passes_in_a_runaway_and_its_recovery_fails_soon():
     run = after_flip("ReplicaSet", "spec.selector.match_labels.app")
     assert is_runaway(run.state)

@@ -84,7 +84,7 @@ def test_a_wrapped_helper_is_followed(wrap):
     assert "phase" in inputs_of(uses_in_every_way, wrap(reads_phase)).fields
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_an_assert_on_a_task_of_asyncio_is_reported():
     async def compare(self):
         task = asyncio.create_task(asyncio.sleep(0, 1))

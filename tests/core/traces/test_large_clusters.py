@@ -40,6 +40,7 @@ def trace_of(cluster):
     return build_plain_test_trace(evolve(failure, ends=False), None, "test", None)
 
 
+@pytest.mark.costly
 def test_bytes_hashed_for_a_step_hardly_grow_with_untouched_services(start, monkeypatch):
     sizes = []
 

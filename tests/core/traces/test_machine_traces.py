@@ -11,7 +11,7 @@ from tests.support.apart import run_pytest_in_fork
 from tests.support.paths import ROOT
 from tests.support.shipped_traces import shipped_traces
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.costly
 
 MANIFEST = """
 apiVersion: apps/v1

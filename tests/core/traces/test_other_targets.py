@@ -76,24 +76,28 @@ def with_fixed_node(base):
     return Shop
 
 
+@pytest.mark.costly
 def test_two_crashes_follow_two_moved_pods(replay_after_move):
     result = replay_after_move(with_options(faults={"crash_node": 2}), ["n1", "n2"], ["n3", "n4"])
     assert result.outcome == "same"
     assert "node n3" in result.why and "node n4" in result.why
 
 
+@pytest.mark.costly
 def test_two_replicas_in_one_other_zone_still_fail(replay_after_move):
     result = replay_after_move(with_options(faults={"lose_zone": 1}), ["n1"], ["n3", "n4"])
     assert result.outcome == "same"
     assert "zone c" in result.why
 
 
+@pytest.mark.costly
 def test_a_node_that_a_rule_draws_is_varied(replay_after_move):
     result = replay_after_move(with_drawn_node, ["n1"], ["n4"])
     assert result.outcome == "same"
     assert "name='n4'" in result.why
 
 
+@pytest.mark.costly
 def test_three_replicas_survive_any_two_crashes(replay_after_move):
     define = with_options(faults={"crash_node": 2})
     result = replay_after_move(define, ["n1", "n2"], ["n2", "n3", "n4"])
@@ -101,15 +105,18 @@ def test_three_replicas_survive_any_two_crashes(replay_after_move):
     assert "other targets" in result.why
 
 
+@pytest.mark.costly
 def test_two_zones_survive_the_loss_of_either(replay_after_move):
     result = replay_after_move(with_options(faults={"lose_zone": 1}), ["n1"], ["n2", "n3"])
     assert result.outcome == "holds"
 
 
+@pytest.mark.costly
 def test_a_node_that_a_rule_names_is_not_varied(replay_after_move):
     assert replay_after_move(with_fixed_node, ["n1"], ["n2"]).outcome == "holds"
 
 
+@pytest.mark.costly
 def test_only_the_same_check_counts(replay_after_move):
     def define(base):
         class Shop(base):
@@ -132,6 +139,7 @@ def test_a_fault_that_the_test_has_dropped_is_not_tried(replay_after_move):
     assert result.outcome == "not_enabled"
 
 
+@pytest.mark.costly
 def test_a_search_that_is_cut_short_is_undecided(replay_after_move, monkeypatch):
     monkeypatch.setattr("wavetank.core.traces.targets.MAX_RUNS", 2)
     result = replay_after_move(with_options(faults={"crash_node": 1}), ["n1"], ["n2", "n3"])
@@ -139,6 +147,7 @@ def test_a_search_that_is_cut_short_is_undecided(replay_after_move, monkeypatch)
     assert "limit of 2 runs" in result.why
 
 
+@pytest.mark.costly
 def test_a_node_from_a_data_draw_is_varied(replay_after_move):
     def define(base):
         class Shop(base):
@@ -154,6 +163,7 @@ def test_a_node_from_a_data_draw_is_varied(replay_after_move):
     assert "n3" in result.why
 
 
+@pytest.mark.costly
 def test_a_pod_that_only_exists_at_that_step_is_a_target(app, whole_search):
     def machine(name):
         class Shop(app(deployment(replicas=1), deployment("late", 0), deployment("later", 0))):
@@ -179,6 +189,7 @@ def test_a_pod_that_only_exists_at_that_step_is_a_target(app, whole_search):
     assert "later-" in result.why
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(("after", "outcome"), [(["n3"], "same"), (["n2", "n3"], "holds")])
 def test_a_fault_inside_a_procedure_is_varied(app, whole_search, after, outcome):
     def machine(nodes):
@@ -224,6 +235,7 @@ def the_vital_node_is_ready(state):
 """
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(("vital", "code"), [("n3", 1), ("n9", 0)])
 def test_the_trace_of_a_hunt_is_varied_after_an_edit(wavetank, tmp_path, vital, code):
     (tmp_path / "app.yaml").write_text("---".join([deployment(), *NODES]))
@@ -243,6 +255,7 @@ def test_the_trace_of_a_hunt_is_varied_after_an_edit(wavetank, tmp_path, vital, 
     assert expected in done.stdout.splitlines()[-1]
 
 
+@pytest.mark.costly
 def test_equal_idle_nodes_do_not_exhaust_the_search(app, whole_search, monkeypatch):
     def machine(replicas):
         nodes = (node(f"n{number}") for number in range(1, 13))

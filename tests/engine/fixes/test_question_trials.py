@@ -30,7 +30,7 @@ def setting(path, value):
     return Remedy(lambda of, _: Proposal(path, (of.edit_pod(path, value),)))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_honouring_taints_on_two_nodes_adds_an_outage_after_a_drain(monkeypatch):
     spread = {
         "maxSkew": 1,
@@ -49,7 +49,7 @@ def test_honouring_taints_on_two_nodes_adds_an_outage_after_a_drain(monkeypatch)
     assert workloads.extended(frozenset(), remedies.HONOUR_TAINTS, WEB) is None
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_replica_that_takes_the_room_of_another_service_is_withdrawn():
     large = small.container(cpu="1200m", readinessProbe={"tcpSocket": {"port": 80}})
     strategy = {"rollingUpdate": {"maxSurge": 0, "maxUnavailable": 1}}

@@ -106,7 +106,7 @@ def test_z3_deciders_and_checker_agree_on_each_filter(name: str) -> None:
     assert seen == {True, False}
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_placement_passes_the_scheduler_and_reasons_are_minimal() -> None:
     for seed in range(100, 100 + 25 * TIMES):
         objects = random_cluster(seed, waiting=5)

@@ -42,7 +42,7 @@ def is_linearizable(history: History) -> bool | None:
     ).linearizable
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("name", CONFIGS)
 def test_latest_reads_are_linearizable_and_stale_reads_are_valid(name: str) -> None:
     model, (config, runs) = model_named(name), CONFIGS[name]

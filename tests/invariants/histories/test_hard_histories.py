@@ -32,7 +32,7 @@ def test_the_write_that_ends_first_of_forty_may_be_the_last() -> None:
     ).linearizable
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_contradiction_among_forty_concurrent_operations_is_small() -> None:
     found = find_minimal_conflict(concurrent_history(20, 3, 7), REGISTER_SPEC, steps=100_000)
     assert len(found) <= 4

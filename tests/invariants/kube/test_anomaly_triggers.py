@@ -152,7 +152,7 @@ def anomaly_traces():
     )
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("path", anomaly_traces(), ids=lambda path: path.name.split("-")[1])
 def test_an_anomaly_is_reported_only_in_its_own_hunt(path):
     model, anomaly, name, _ = path.name.split("-")

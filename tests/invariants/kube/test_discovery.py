@@ -113,6 +113,7 @@ def test_an_unknown_component_is_rejected(wavetank) -> None:
     assert "scheduler" in done.stderr
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     "file",
     ["mine.py", "raft/mine.py", "kube/mine.py", "reference/mine.py", "new/__init__.py", "a b.c.py"],

@@ -4,7 +4,7 @@ import pytest
 
 from tests.support.fleets import counting_calls, document, service, write
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.costly
 
 MAX_CALLS_PER_NEIGHBOUR = 400
 """The checks of a binding read all placed pods, as the scheduler does."""

@@ -101,7 +101,7 @@ SURPLUS = "hold kubelet-n1; apply surplus; settle; release; hold daemonset-contr
 STALE_ROLLOUT = "roll_out; settle; receive daemonset-controller/Pod; settle"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_daemonset_exceeds_max_unavailable_only_with_a_surplus_pod():
     (name,), script = defect_named("D22").breaks, f"{SURPLUS}; {STALE_ROLLOUT}"
     assert name in [

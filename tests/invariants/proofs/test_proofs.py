@@ -17,7 +17,7 @@ from wavetank.invariants.proofs.language.system import SeededBug
 SMALL = [name for name in BUILT_IN_PROOFS if name not in ("raft", "membership")]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("name", BUILT_IN_PROOFS)
 def test_proof_holds_and_each_catalogued_bug_refutes_it(name):
     result = prove(name, timeout=600)

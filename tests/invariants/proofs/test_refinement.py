@@ -65,12 +65,12 @@ def test_the_model_refines_the_proofs(model, variant, steps):
     )
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_sync_that_only_writes_the_revision_refines_the_rolling_update():
     assert not hunt_refinement("kube", defect_named("F1").config, 3000).traces
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("defect", "proof"),
     [
@@ -116,7 +116,7 @@ def test_workers_report_their_share(wavetank):
     assert "refinement of raft: covered" in done.stdout
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_failure_is_shrunk_saved_and_replayed(tmp_path, capsys):
     command = ["hunt", "--defect", "R3", "--invariant", "refines_raft", "--steps", "2000"]
     assert main([*command, "--save", str(tmp_path)]) == 1
@@ -133,7 +133,7 @@ def test_explore_checks_every_transition(capsys):
     assert main(["explore", "--defect", "R2", "--invariant", "refines_raft", "--no-save"]) == 1
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_state_machine_checks_refinement_on_request():
     class Clean(RaftMachine):
         refine = True
@@ -151,7 +151,7 @@ def test_state_machine_checks_refinement_on_request():
     pop_totals()
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_refinement_changes_no_action():
     plain, refined = (
         HuntRequest.of(model="raft", budget="300", seed=3, refine=each).carry_out()
@@ -162,7 +162,7 @@ def test_refinement_changes_no_action():
     assert not plain.refinement
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_plain_hunt_imports_neither_z3_nor_a_proof():
     code = (
         "import sys; from wavetank.cli import main; main(['hunt', '--plain', '--steps', '20']);"

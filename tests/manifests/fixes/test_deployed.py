@@ -142,6 +142,7 @@ def test_an_applications_value_is_changed_where_it_is_set(helm, changed):
     assert fixed.workload.replicas == 2
 
 
+@pytest.mark.costly
 def test_a_helm_release_in_a_base_gets_inline_values_and_the_other_overlay_is_named():
     chart()
     spec = {"chart": "chart", "sourceRef": {"kind": "GitRepository", "name": "shop"}}
@@ -269,6 +270,7 @@ def test_a_strategy_is_set(field, default, changed):
     assert fixed.workload.template_of.spec.strategy.type == "Recreate"
 
 
+@pytest.mark.costly
 def test_the_defaults_are_not_changed_if_that_breaks_other_values():
     guard = (
         '{{ if and .Values.solo (gt (int .Values.web.replicaCount) 1) }}{{ fail "no" }}{{ end }}'
@@ -281,6 +283,7 @@ def test_the_defaults_are_not_changed_if_that_breaks_other_values():
     assert not build_patch([project.change("spec.replicas", 2)]).texts
 
 
+@pytest.mark.costly
 def test_the_change_for_an_error_is_kept_if_another_change_is_harmful():
     overlays(WEB.replace("replicas: 3", "replicas: 1"))
     project = Project("prod")

@@ -99,6 +99,7 @@ class Project:
         return sorted(map(os.path.relpath, patch.texts))
 
 
+@pytest.mark.costly
 @needs_kustomize
 @pytest.mark.parametrize(
     ("fields", "patch", "location"),
@@ -130,6 +131,7 @@ def test_the_cause_and_the_patch_name_the_file_that_sets_the_field(fields, patch
     assert [n for n, each in enumerate(after, 1) if each != before[n - 1]] == [int(line)]
 
 
+@pytest.mark.costly
 @needs_kustomize
 def test_a_new_field_goes_where_its_container_is_defined_without_the_overlays_labels():
     fields = "commonLabels: {env: prod}\npatches: [{path: proxy.yaml}]\n"

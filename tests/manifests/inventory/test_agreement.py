@@ -60,6 +60,7 @@ def applications(draw):
     return draw(st.permutations([draw(workloads("web", SCALABLE)), *others]))
 
 
+@pytest.mark.costly
 @settings(max_examples=EXAMPLES)
 @given(policies(), applications(), st.integers(0, 6))
 def test_whatif_scale_admits_as_many_pods_as_the_model(policy, application, replicas):
@@ -89,6 +90,7 @@ def test_whatif_scale_admits_as_many_pods_as_the_model(policy, application, repl
     assert answer.verdict == ("works" if admitted == replicas else "fails")
 
 
+@pytest.mark.costly
 @settings(max_examples=EXAMPLES)
 @given(policies(), st.tuples(workloads("web", SCALABLE), workloads("db", ("Deployment",))))
 def test_replacements_are_admitted_as_in_the_model(policy, application):

@@ -74,6 +74,7 @@ def test_an_option_is_not_advised_if_an_application_overrides_it(helm_options, h
     assert repository.unchecked_charts == ("chart",)
 
 
+@pytest.mark.costly
 def test_the_next_command_states_the_cluster_and_supplies_the_values(check, follow):
     files = chart(more="kubeVersion: '>=1.37'", replicas=f"{REQUIRED} | len")
     code, out = check(files | fails_if(f"not {has(ROUTES)}") | OTHER)
@@ -89,6 +90,7 @@ def test_the_next_command_keeps_a_stated_version(check):
     assert json.loads(out)["next_command"] is None
 
 
+@pytest.mark.costly
 def test_the_exclusion_of_a_chart_comes_last_and_is_no_verdict(check):
     code, out = check(NEEDS_OWN_VALUES | OTHER)
     *_, summary, _, first, purpose, last = out.splitlines()
@@ -134,6 +136,7 @@ def test_examples_libraries_and_charts_with_other_values_are_not_missed():
     assert repository.unchecked_charts == ()
 
 
+@pytest.mark.costly
 def test_each_value_that_a_schema_requires_is_named_and_gets_a_placeholder(check, follow):
     names = [f"replicasOfService{n}" for n in range(12)]
     part = {"required": ["count"], "properties": {"count": {"type": ["integer", "null"]}}}

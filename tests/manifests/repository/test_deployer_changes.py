@@ -48,7 +48,7 @@ def post_rendered(path, value):
     return {"web.yaml": release(f"{spec}, postRenderers: [{{kustomize: {{patches: [{patch}]}}}}]")}
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("path", "status", "text"),
     [("/spec/replicas", 0, "edited: Deployment"), ("/spec/a/b", 2, "breaks HelmRelease ops/cache")],
@@ -59,7 +59,7 @@ def test_change_to_only_a_post_renderer_is_rendered(helm, kustomize, capsys, pat
     assert code == status and text in out
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_clusters_that_exchange_their_values_are_rendered(helm, capsys):
     def applications(**counts):
         helm = "helm: {releaseName: web, valuesObject: {replicas: %d}}"
@@ -96,7 +96,7 @@ def test_new_variables_in_the_path_that_needs_them(kustomize, base, more, severi
     assert found == [(MISSING, severity)] * bool(severity)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_new_kustomization_that_needs_its_own_variables_fails(kustomize, capsys):
     code, out = run_against_base(capsys, layout(""), NEEDS_OWN)
     assert code == 1 and "needs ConfigMap ops/own (substituteFrom), but only it applies" in out
@@ -179,7 +179,7 @@ def argo_application(path, name="web"):
     return gitops_object("Application", f"source: {{repoURL: '{URL}', path: {path}}}", name)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("is_deployed", "file", "text"),
     [
@@ -239,7 +239,7 @@ def cycle_through(*names):
     return sync(f"dependsOn: [{entries}]") + "".join(sync(depends("web"), e) for e in names)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("type_id", "old", "new"),
     [

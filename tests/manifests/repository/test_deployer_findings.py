@@ -234,7 +234,7 @@ def accepting(text, finding_id):
     return text.replace("metadata: {", f"metadata: {{{annotations}, ")
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("sound", "faulty", "finding_id"),
     [

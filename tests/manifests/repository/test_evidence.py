@@ -174,7 +174,7 @@ def test_flux_ignores_sync_waves(kustomize):
     assert not reported_ids([CONFIGURED, late], flux)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_replicas_are_spread_although_one_generated_node_is_emptier():
     large = workload(container(cpu="600m"), name="large", replicas=2)
     write(as_files({"a.yaml": [large, workload(container(cpu="10m"), replicas=2), service()]}))

@@ -58,6 +58,7 @@ def commit():
         subprocess.run(["git", *command.split()], check=True)
 
 
+@pytest.mark.costly
 def test_published_archives_are_left_out(helm, check):
     package("docs/store-0.1.0.tgz", "store")
     package("docs/retired-0.1.0.tgz", "retired")
@@ -97,6 +98,7 @@ def test_a_template_that_argo_cd_deploys_is_not_left_out(check):
     assert check(files)[0] == 3
 
 
+@pytest.mark.costly
 def test_a_chart_that_requires_values_takes_the_first_ci_file_that_has_them(helm, check):
     values = {"a-values.yaml": "other: 1", "b-values.yaml": "[", "test-values.yaml": "size: 2"}
     files = {f"chart/ci/{name}": text for name, text in values.items()}
@@ -154,6 +156,7 @@ def test_ci_values_do_not_hide_that_a_change_breaks_the_defaults(helm, check):
     assert check(chart(replicas=REQUIRED), "--base=HEAD")[0] == 2
 
 
+@pytest.mark.costly
 def test_the_command_for_a_comparison_names_the_ci_values(helm, check, follow):
     write(chart(replicas=REQUIRED) | {"chart/ci/a-values.yaml": "size: 2"})
     commit()
@@ -162,6 +165,7 @@ def test_the_command_for_a_comparison_names_the_ci_values(helm, check, follow):
     assert follow(out)[0] == 0
 
 
+@pytest.mark.costly
 def test_one_command_settles_all_causes_and_keeps_the_arguments(helm, kustomize, check, follow):
     files = chart("my charts/web", replicas=f"{REQUIRED} | len") | BASE
     files |= {
@@ -252,6 +256,7 @@ def test_no_command_excludes_the_parent_of_a_checked_application(check, options)
     assert "--exclude=" not in out and "--exclude it\n" not in out
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("entry", [GENERATOR, "- secret.yaml"], ids=["generator", "resource"])
 def test_the_gate_refuses_an_ignored_file_that_flux_would_need(kustomize, capsys, entry):
     deployer = gitops_object("GitRepository", f"url: '{URL}'", "flux-system") + gitops_object(

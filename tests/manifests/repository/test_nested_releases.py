@@ -70,7 +70,7 @@ def test_a_fully_encrypted_file_is_skipped_without_its_ciphertext():
     assert type(found.fix) is str
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_no_surge_is_advised_for_a_host_port_on_one_node():
     server = workload(
         container(ports=[{"containerPort": 80}]),

@@ -86,7 +86,7 @@ def test_a_published_application_chart_is_located_and_also_checked_alone(helm):
     assert files["all-db"] == "charts/db/templates/shop.yaml"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_change_to_the_library_is_checked_in_its_users(helm, capsys):
     commit(WEB | library("0.3.16", 0))
     write(library("0.3.17", "0\n  minReadySeconds: 1"))

@@ -42,7 +42,7 @@ def test_an_overlay_that_changes_the_kind_is_an_alternative(kustomize, kind):
     assert [[d.kind for d in e.documents] for e in found.environments] == [["Deployment"], [kind]]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_overlays_are_combined_only_on_request(kustomize):
     files = {"db/kustomization.yaml": "namespace: dev\nresources: [db.yaml]"}
     assert len(replicas(read(OVERLAYS | files | {"db/db.yaml": shop().replace("shop", "db")}))) == 3
@@ -79,7 +79,7 @@ def test_overlays_that_rename_one_base_are_apart_unless_they_are_different_appli
     assert len(replicas(read_repository(["."]))) == environments
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_another_revision_renders_only_what_differs(kustomize, monkeypatch):
     write(OVERLAYS)
     renderer, commands = Renderer(), []
@@ -175,7 +175,7 @@ def test_required_values_can_be_given(helm):
     assert replicas(found) == [{"default/chart-chart": 3}] and not unread(found)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_written_test_has_the_values_of_the_configuration_file(helm):
     settings = {".wavetank.yaml": "version: 3\nvalues: {chart: [mine.yaml]}"}
     write(chart() | settings | {"mine.yaml": "replicas: 1", "chart/templates/front.yaml": SERVICE})

@@ -99,7 +99,7 @@ def test_every_invalid_document_is_reported_and_the_rest_is_checked(check):
     assert "3 invalid documents" in out and "[deployment-paused]" in out
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_finding_names_its_environments_and_is_accepted_in_one(check):
     paused = shop("paused: true")
     accepted = paused.replace("name: shop", "name: shop, annotations: {wavetank.dev/accept: ID}")

@@ -125,7 +125,7 @@ def test_a_mounted_script_may_stop_a_sidecar(script, hangs):
     assert bool(severity("job-sidecar-never-exits", *objects)) == hangs
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     "pod",
     [

@@ -193,7 +193,7 @@ def test_rollout(tank_simulation):
 """
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_failure_for_a_stated_cluster_has_a_patch_and_replays(helm, wavetank):
     scaler = json.dumps(autoscaler()).replace('"web"', '"chart-chart"')
     templates = {"chart/templates/front.yaml": SERVICE, "chart/templates/scaler.yaml": scaler}

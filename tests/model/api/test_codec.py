@@ -121,7 +121,7 @@ def objects(draw: st.DrawFn) -> dict[str, Any]:
     return {"apiVersion": api_version, "kind": row.kind, **data}
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @settings(max_examples=300, deadline=None)
 @given(objects())
 def test_any_object_of_the_published_schema_is_written_as_it_was_read(data: dict[str, Any]) -> None:
@@ -155,7 +155,7 @@ def recorded_objects() -> Iterator[tuple[dict[str, Any], Any]]:
                         yield from ((item, row) for item in each["items"])
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @skip_unless_exists(RECORDED)
 def test_every_recorded_object_is_written_as_it_was_read() -> None:
     count = 0

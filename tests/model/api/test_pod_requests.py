@@ -66,7 +66,7 @@ CONTAINERS = st.lists(
 ).map(tuple)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @given(CONTAINERS, CONTAINERS, st.none() | st.integers(0, 9), st.integers(0, 9))
 def test_the_independent_checker_counts_the_same(
     containers: tuple[Container, ...],

@@ -66,7 +66,7 @@ METADATA = st.dictionaries(st.sampled_from(["annotations", "name", "finalizers"]
 CONFIGS = st.fixed_dictionaries({}, optional={"metadata": METADATA | ANYTHING, "spec": ANYTHING})
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @settings(deadline=None, max_examples=300)
 @given(ANYTHING, st.lists(CONFIGS, min_size=1, max_size=3), st.booleans())
 def test_any_apply_returns_an_object_or_an_error(

@@ -26,7 +26,7 @@ from wavetank.model.apiserver.field_paths import decode_fields_v1, encode_fields
 from wavetank.model.apiserver.managed_fields import UNOWNED_FIELDS
 from wavetank.model.apiserver.structured_merge import to_field_set, with_enclosing_fields
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.costly
 
 WORDS = st.sampled_from(["", "x", "y"])
 ITEMS = st.fixed_dictionaries({}, optional={"image": WORDS, "command": st.lists(WORDS, max_size=2)})

@@ -60,7 +60,7 @@ SHIPS = "/apis/sea.io/v1/namespaces/default/ships"
 SHIP = {"a": 2, "b": ["x"], "c": {"y": "a"}, "d": "5%"}
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("path", GOVERNING, ids=lambda path: path.rpartition("/")[2])
 @given(data=st.data())
 @settings(max_examples=40, deadline=None)

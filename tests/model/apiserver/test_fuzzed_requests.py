@@ -53,7 +53,7 @@ def mutated_json(draw: st.DrawFn, value: Any) -> Any:
     return draw(ANYTHING)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @given(st.data())
 @settings(max_examples=60, deadline=None)
 def test_every_request_gets_a_response(data: st.DataObject) -> None:

@@ -265,7 +265,7 @@ OPERATION = st.fixed_dictionaries(
 )
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @settings(deadline=None, max_examples=300)
 @given(
     st.sampled_from(["json-patch", "merge-patch", "strategic-merge-patch"]),

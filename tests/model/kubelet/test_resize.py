@@ -63,7 +63,7 @@ def cluster():
     assert not cluster.violations
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_an_infeasible_resize_holds_no_capacity(cluster):
     cluster.create("a", "500m")
     cluster.resize("a", "1000")

@@ -28,7 +28,7 @@ def test_pods_without_requests_do_not_all_go_to_one_node() -> None:
     assert sorted(places) == ["n1", "n2", "n3"]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_cached_scores_choose_the_same_nodes_as_fresh_ones(monkeypatch):
     def place_all():
         nodes = [

@@ -109,6 +109,7 @@ def session(tmp_path_factory):
     return run_project(tmp_path_factory.mktemp("launcher"), PROJECT)
 
 
+@pytest.mark.costly
 def test_each_test_has_the_outcome_in_its_name(session):
     session.assert_named_outcomes()
     assert "PytestUnraisableExceptionWarning" not in session.output
@@ -120,6 +121,7 @@ def test_an_error_is_no_cause_once_a_request_about_its_object_has_succeeded(sess
     assert "last failed call: api.get(configmaps/settings)" in report
 
 
+@pytest.mark.costly
 def test_only_another_write_handles_a_change_that_has_failed(session):
     report = session.reports["test_failed_after_an_ignored_conflict"]
     assert "last failed call: api.patch(namespaces/jobs)" in report

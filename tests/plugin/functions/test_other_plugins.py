@@ -104,6 +104,7 @@ ASYNC_FIXTURES = """
 """
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     "plugin, options",
     [
@@ -162,6 +163,7 @@ def test_pytest_mock(tmp_path):
     run_project(tmp_path, source).assert_named_outcomes()
 
 
+@pytest.mark.costly
 def test_xdist(tmp_path):
     pytest.importorskip("xdist")
     source = """

@@ -6,7 +6,7 @@ import pytest
 
 from tests.plugin.functions.projects import run_project
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.costly
 
 NOISY = """
     log = logging.getLogger("app")

@@ -4,7 +4,7 @@ import pytest
 
 from tests.plugin.functions.projects import run_project
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.costly
 
 WEB = """\
 apiVersion: v1

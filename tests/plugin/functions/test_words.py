@@ -74,6 +74,7 @@ def session(tmp_path_factory):
     return session
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("name", "phrase"),
     [
@@ -96,12 +97,14 @@ def test_a_warning_speaks_of_the_function(session):
     assert "create it in the function and pass it" in session.output
 
 
+@pytest.mark.costly
 def test_the_users_own_words_stay(session):
     report = session.reports["test_failed_with_own_words"]
     assert "the function test_failed_with_own_words fails: the procedure is unsafe" in report
     assert "the function is unsafe" not in report
 
 
+@pytest.mark.costly
 def test_the_summary_counts_the_planned_runs_too(session):
     played = int(re.search(r"played (\d+) times", session.output)[1])
     summary = re.search(r"(?m)^test_passed_in_many_runs \(.*\n(  .*\n)+", session.output)[0]

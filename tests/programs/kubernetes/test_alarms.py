@@ -148,7 +148,7 @@ def require_defective_release():
     return release
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_seed_forces_the_deletion_that_a_daemonset_observes_twice():
     """The controller picks an outdated pod at random, so the seed leaves it only one each time."""
     release, model = require_defective_release(), model_named("kube")
@@ -162,7 +162,7 @@ def test_a_seed_forces_the_deletion_that_a_daemonset_observes_twice():
     assert not play_real_scenario(seed.recipe, without_surplus, trial.components).findings
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_seed_resyncs_a_service_without_ports_until_an_endpoint_is_duplicated():
     """Each sync packs the slices in a random order, so one sync shows it only sometimes."""
     release, model = require_defective_release(), model_named("kube")
@@ -172,7 +172,7 @@ def test_a_seed_resyncs_a_service_without_ports_until_an_endpoint_is_duplicated(
     assert [e.invariant.name for e in run.findings] == ["endpointslices_have_no_duplicate_address"]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("invariant", DEFECTIVE)
 def test_a_defect_is_reported(invariant):
     require_defective_release()
@@ -181,7 +181,7 @@ def test_a_defect_is_reported(invariant):
     ]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(("recipe", "script", "components"), CORRECT.values(), ids=CORRECT)
 def test_benign_difference_from_the_model_raises_no_alarm(recipe, script, components):
     run = play_real_scenario(recipe, script, components)

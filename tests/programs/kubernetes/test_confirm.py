@@ -104,7 +104,7 @@ def test_run_in_real_time_is_never_not_reproduced(monkeypatch):
     assert "load: tracing is not permitted" in result.reason
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_hunt_says_that_its_last_pass_was_cut_short_and_confirm_finishes_it(
     monkeypatch, tmp_path, capsys
 ):
@@ -140,7 +140,7 @@ def test_an_unknown_component_is_bad_input():
         confirm(read_trace(trace_path("kube-D1")), ABSENT, components=["daemonset"])
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("name", "verdict", "code"), [("kube-B9", "confirmed", 1), ("kube-I1", "not reproduced", 3)]
 )

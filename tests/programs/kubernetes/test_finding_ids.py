@@ -160,7 +160,7 @@ def test_alarm_that_did_not_repeat_is_counted_for_a_later_finding():
     assert (total.alarms[found], total.unrepeated) == (2, {cause("c"): 1})
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_stall_is_labelled_as_the_known_bug_only_with_a_broken_watch():
     recipe = {"subject": "replica_set", "web.replicas": 2, "plane.omitted": "both"}
     name = "replicaset-controller"
@@ -181,7 +181,7 @@ def test_stall_is_labelled_as_the_known_bug_only_with_a_broken_watch():
         assert replay(trace).outcome == "same"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_hot_loop_names_the_component_that_writes():
     recipe = {
         "subject": "device_allocation",
@@ -197,7 +197,7 @@ def test_hot_loop_names_the_component_that_writes():
     assert found.component == "resourceclaim-controller"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("script", "invariant"),
     [
@@ -218,7 +218,7 @@ def test_stalled_claim_names_its_controller_and_not_the_scheduler(script, invari
     assert (found.invariant, found.component) == (invariant, "resourceclaim-controller")
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_binding_between_two_events_of_a_burst_is_no_violation():
     """The node's new zone lets the pod fit, just before its volume is deleted."""
     recipe = {

@@ -55,6 +55,7 @@ def fake_release(tmp_path, monkeypatch):
     return write
 
 
+@pytest.mark.costly
 def test_a_crash_is_a_finding_whose_trace_replays(fake_release, tmp_path, capsys):
     folder = fake_release("echo 'panic: runtime error: integer divide by zero' >&2; exit 2")
     assert main(["hunt", "--real", folder, *ONE_RUN]) == 1
@@ -67,6 +68,7 @@ def test_a_crash_is_a_finding_whose_trace_replays(fake_release, tmp_path, capsys
     assert "wavetank confirm" in capsys.readouterr().err
 
 
+@pytest.mark.costly
 def test_accepted_finding_is_only_counted_until_its_entry_is_removed(
     fake_release, tmp_path, monkeypatch, capsys
 ):
@@ -117,6 +119,7 @@ def test_scenario_that_an_old_release_lacks_is_skipped(fake_release, monkeypatch
     assert "Undecided" not in output
 
 
+@pytest.mark.costly
 def test_busy_looping_program_is_reported_as_a_hang(fake_release, monkeypatch, capsys):
     monkeypatch.setattr(component, "HANG_CPU_SECONDS", 0.05)
     monkeypatch.setattr(component, "WATCHED_AFTER_SECONDS", 0)
@@ -160,6 +163,7 @@ def test_alarm_without_a_finding_is_counted_as_not_reproduced():
     assert (total.judged, total.unrepeated) == (2, {cause: 1})
 
 
+@pytest.mark.costly
 def test_pass_reports_its_coverage(wavetank):
     folder = str(require_control_plane())
     name = "statefulset-controller"  # it has no known defect that the first seed could show
@@ -169,6 +173,7 @@ def test_pass_reports_its_coverage(wavetank):
     assert result["components"][name]["requests"] > 0
 
 
+@pytest.mark.costly
 def test_workers_find_shrink_and_save_a_user_invariant_violation(wavetank, tmp_path):
     (tmp_path / "shop.yaml").write_text(MANIFEST)
     (tmp_path / "claim.py").write_text(CLAIM)

@@ -65,6 +65,7 @@ def run_pytest(*words):
     return done.ret, f"{done.stdout}\n{done.stderr}"
 
 
+@pytest.mark.costly
 def test_a_real_counterexample_replays_until_the_manifests_change(project, wavetank):
     command = [sys.executable, "-m", "pytest", "--tank-real", require_control_plane()]
     done = subprocess.run(command, capture_output=True, text=True, check=False)
@@ -77,6 +78,7 @@ def test_a_real_counterexample_replays_until_the_manifests_change(project, wavet
     assert "the manifests have changed" in run_pytest("traces")[1]
 
 
+@pytest.mark.costly
 def test_pass_reports_real_components_and_coverage(project):
     (project / "test_shop.py").write_text(HELPERS.replace("LAST", "self.wanted"))
     code, output = run_pytest("--tank-real", require_control_plane())
@@ -87,6 +89,7 @@ def test_pass_reports_real_components_and_coverage(project):
     assert "RaftMachine (raft)" in output
 
 
+@pytest.mark.costly
 def test_a_failure_in_teardown_after_waits_replays_without_binaries(project, wavetank):
     (project / "test_shop.py").write_text(HELPERS.replace("LAST", "2"))
     output = run_pytest("-k", "Scaling", "--tank-real", require_control_plane())[1]
@@ -95,6 +98,7 @@ def test_a_failure_in_teardown_after_waits_replays_without_binaries(project, wav
     assert "still violated" in wavetank("replay", str(trace), "--with", "test_shop.py").stdout
 
 
+@pytest.mark.costly
 @pytest.mark.usefixtures("no_margins")
 def test_a_counterexample_of_a_machines_own_invariant_is_confirmed(project, wavetank):
     output = run_pytest("--tank-confirm", require_control_plane())[1]
@@ -105,6 +109,7 @@ def test_a_counterexample_of_a_machines_own_invariant_is_confirmed(project, wave
     assert (done.returncode, "confirmed on Kubernetes" in done.stdout) == (1, True), done
 
 
+@pytest.mark.costly
 def test_a_machine_without_a_real_request_does_not_pass(monkeypatch):
     class Idle(KubeMachine):
         start_converged, faults, user_operations = True, {}, ()

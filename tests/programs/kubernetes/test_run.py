@@ -23,7 +23,7 @@ from wavetank.programs.kubernetes.run import RealRun
 from wavetank.programs.kubernetes.trials import run_trial, trial_from_scenario
 
 pytestmark = [
-    pytest.mark.slow,
+    pytest.mark.costly,
     pytest.mark.skipif(
         (platform.system(), platform.machine()) != ("Linux", "x86_64"),
         reason="a controlled clock needs Linux on x86-64",

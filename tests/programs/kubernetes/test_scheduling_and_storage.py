@@ -123,7 +123,7 @@ def play_real_scenario(recipe, script, *components):
     return run.state
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("real", [("scheduler",), ("scheduler", BINDER, ATTACH_DETACH)])
 def test_a_provisioned_volume_follows_its_pod_to_another_node(real):
     script = "settle; wait 1; apply c1; delete_pod p1 False; apply p2; settle; wait 3"
@@ -133,7 +133,7 @@ def test_a_provisioned_volume_follows_its_pod_to_another_node(real):
     assert plane.object("Pod", "default/p2").status.phase == "Running"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_real_scheduler_ignores_claims_without_a_binder():
     plane = play_real_scenario(
         {"subject": "stateful_set_adoption", "web.claims": "data"}, "settle", "scheduler"

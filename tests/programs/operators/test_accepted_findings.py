@@ -99,7 +99,7 @@ def test_an_id_does_not_depend_on_the_report(tmp_path):
     assert operation_under_fault(outcome) == plan.operations[0]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_an_operator_that_recreates_no_child_has_one_finding(hunt):
     body = """
         if "status" not in site:
@@ -130,7 +130,7 @@ def test_ids_have_kinds_and_fields_but_no_places_or_values():
     assert str(FindingId("a", "Site", "edit:spec.b/c d", "")) == "operator/a/Site/edit:spec.b_c_d"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_each_cause_is_reported_once_and_can_be_accepted_for_any_seed(hunt, tmp_path):
     code, first = hunt(FORGETFUL, "--steps", "900")
     ids = [each["ids"] for each in first["counterexamples"]]
@@ -153,7 +153,7 @@ def test_each_cause_is_reported_once_and_can_be_accepted_for_any_seed(hunt, tmp_
     assert (code, third["counterexample"]["ids"]) == (1, [f"{LOST_ACCOUNT}/lost-response"])
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_port_that_is_fixed_at_creation_can_be_accepted(hunt, tmp_path):
     site = (CASES / "site.yaml").read_text().replace("{size: 1}", "{size: 1, port: 80}")
     site = site.replace("size: {type", f"port: {{type: integer}}\n{' ' * 16}size: {{type")
@@ -175,7 +175,7 @@ def test_a_port_that_is_fixed_at_creation_can_be_accepted(hunt, tmp_path):
     assert [each["id"] for each in result["counterexamples"]] == [name.replace("Service", "Secret")]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_request_that_is_always_rejected_hides_no_finding_under_faults(tmp_path):
     rejected = """
         bad = child(site, data={"no spaces": "a"})
@@ -202,7 +202,7 @@ def test_an_accepted_object_hides_no_other_in_the_same_run(tmp_path):
     assert hunt.go(Budget(steps=900), 0, known=known).found.ids[0].startswith(LOST_ACCOUNT)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_finding_in_a_script_has_the_operation_that_causes_it(hunt, tmp_path):
     (script := tmp_path / "script.yaml").write_text(
         "- create: Site/home\n- delete: ServiceAccount/default/home\n"
@@ -230,7 +230,7 @@ def write_samples(folder, **specs):
     return folder / "all.yaml"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("has_bug", [False, True])
 def test_samples_that_do_not_work_are_skipped_and_the_others_tested(hunt, tmp_path, has_bug):
     size = {"size": 1}
@@ -260,7 +260,7 @@ def create(name, **_):
 """
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_sample_on_which_the_operator_gives_up_is_not_held(tmp_path):
     pytest.importorskip("kopf")
     (program := tmp_path / "sites.py").write_text(GIVES_UP)
@@ -300,7 +300,7 @@ def test_a_blocked_child_process_is_named_as_the_cause(tmp_path, capsys):
     assert "add what it needs" not in error and "mock_exec" not in error
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_an_exit_after_a_rejected_request_is_a_finding_with_several_samples_too(hunt, tmp_path):
     body = """
         bad = child(site, data={"no spaces": "a"})

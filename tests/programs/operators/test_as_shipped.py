@@ -249,14 +249,14 @@ def _hunt_denied_command(folder, attempts):
     return ProcessHunt([sys.executable, "-S", "-c", DENIED_CLIENT, attempts], config, patience=0.2)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_command_that_exits_over_a_denied_request_violates_an_invariant(tmp_path):
     hunt = _hunt_denied_command(tmp_path, "5")
     outcome = hunt.oracle.fault_free(OperatorPlan(0, ()))
     assert outcome.ended and outcome.cluster.broken == ("operator_requests_eventually_succeed",)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_exit_of_a_command_shows_denied_requests_and_no_stack_frames(tmp_path):
     with pytest.raises(
         BadInput, match=r"ends with:\n  stopping\n(  stopping\n)*RBAC denied"

@@ -79,6 +79,7 @@ def test_rejected_requests_are_distinguished_by_resource_and_field(tmp_path, wor
     ]
 
 
+@pytest.mark.costly
 def test_endless_writes_are_distinguished_by_the_type_and_location_of_the_exception(
     tmp_path, monkeypatch
 ):
@@ -105,6 +106,7 @@ def test_an_exception_long_ago_is_not_the_cause_of_endless_writes(tmp_path):
     assert sighting.id.subject == "writes" and ledger.acceptance_of(sighting)
 
 
+@pytest.mark.costly
 def test_a_runner_needs_only_a_name_and_a_run_method(tmp_path):
     python = hunt_for(tmp_path, LEAKS)
 

@@ -36,7 +36,7 @@ def set_night(view, key):
     yield from set_mode(view, key, "night")
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("registries")
 def test_two_controllers_that_contest_a_field_are_both_named(tmp_path, capsys):
     add_controller(controller("day", ConfigMap, set_day))
@@ -68,7 +68,7 @@ def reconcile(site):
 """
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("shared_fork_server")
 @pytest.mark.parametrize(
     ("source", "cause"),

@@ -50,7 +50,7 @@ def test_state_left_in_a_file_is_bad_input(tmp_path):
         run_creation_scenario(hunt_for(tmp_path, source))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("is_result", [True, False])
 def test_the_result_of_a_kopf_handler_is_not_compared_after_a_fault(tmp_path, is_result):
     pytest.importorskip("kopf")
@@ -117,7 +117,7 @@ def test_log_file_is_harmless(tmp_path):
     assert (outcome.written_files, outcome.cluster.broken) == (("log",), ())
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("gives_up", [True, False])
 def test_denied_read_after_restart_is_a_finding_only_while_retried(tmp_path, gives_up):
     source = f"""{CREATES_MAP}
@@ -180,7 +180,7 @@ def test_handlers_imported_by_the_main_block_are_registered(tmp_path):
     assert run_creation_scenario(hunt_for(tmp_path, source)).cluster.created
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_module_patched_into_a_library_applies_at_every_start(tmp_path, monkeypatch):
     library = tmp_path / "site-packages" / "naming"
     library.mkdir(parents=True)
@@ -200,7 +200,7 @@ def test_module_patched_into_a_library_applies_at_every_start(tmp_path, monkeypa
     assert [each.metadata.name for each in outcome.cluster.created] == ["patched"]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(("after_crash", "is_wrong"), [("Saved", False), ("Lost", True)])
 def test_a_scheduled_change_is_no_effect_of_the_fault_that_prolongs_a_run(
     tmp_path, after_crash, is_wrong

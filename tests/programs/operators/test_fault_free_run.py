@@ -106,7 +106,7 @@ def test_jobs_passwords_retained_claims_and_tolerated_errors_are_correct(tmp_pat
     assert not (hunt.screening.doubts or hunt.undecided)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_error_copied_into_status_does_not_excuse_endless_retries(tmp_path):
     source = """
     def reconcile(site):
@@ -127,7 +127,7 @@ def test_a_claim_in_use_is_deleted_after_a_crash():
     ).cluster.broken == (LOST_CLAIM,)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("option", "broken"), [("trusts_its_cache", (LOST_CLAIM,)), ("correct", ())]
 )
@@ -139,7 +139,7 @@ def test_first_stale_read_targets_an_undone_deletion(tmp_path, option, broken):
     assert fault.sort == HISTORY_CATEGORY and hunt.judged(plan, (fault,)).cluster.broken == broken
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_volumes_of_the_default_class_expand(tmp_path):
     hunt = OperatorHunt(
         database_operator(tmp_path), config_of("database.yaml", controllers=WITH_PODS)
@@ -185,7 +185,7 @@ def test_unhealthy_conditions_prevent_a_pass(conditions, complaints):
     assert unhealthy_status_signals(site) == complaints
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("name", "library", "write"),
     [
@@ -200,7 +200,7 @@ def test_the_main_block_runs_its_own_registry(name, library, write):
     assert outcome.entry_point == "the __main__ block" and write in str(outcome.cluster.story)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_hot_loop_ends_the_run_early(tmp_path):
     source = """
     def reconcile(site):

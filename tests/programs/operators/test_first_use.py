@@ -192,7 +192,7 @@ def test_an_unreachable_application_is_not_blamed_on_the_budget(tmp_path, capsys
     assert "larger budget" not in output and "the hunt ended first" not in output
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_kopf_module_without_resource_handlers_is_explained(tmp_path, capsys):
     pytest.importorskip("kopf", reason="pip install kopf")
     (path := tmp_path / "app.py").write_text("import kopf\n@kopf.on.startup()\ndef go(**_): pass")
@@ -208,7 +208,7 @@ def test_handler_state_is_bookkeeping_under_any_prefix():
     assert not is_kopf_bookkeeping([(f"{prefix}/backup", None, '{"started": "2026-01-01"}')])
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_hunt_without_findings_names_its_faults_and_times(capsys):
     run_hunt(EXAMPLES / "websites.py", "--faults", "crash", "--steps", "3000")
     assumed = "assumed, unless declared: start-up 0 s, shutdown 3 s"

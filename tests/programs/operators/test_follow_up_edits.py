@@ -48,6 +48,7 @@ def ignored_fields(folder, switch, kept):
     return found, {each.field for each in hunt._coverage().untested_fields}
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("switch", "kept", "expected"),
     [
@@ -73,6 +74,7 @@ def test_an_edit_that_is_invalid_only_after_another_stays_in_use(tmp_path):
     assert usable == [True, True, False, True] and not hunt.screening.untested
 
 
+@pytest.mark.costly
 def test_a_field_that_needs_a_switch_counts_as_checked(tmp_path):
     found, unchecked = ignored_fields(tmp_path, "enabled", ())
     assert not found and "spec.tls.host" not in unchecked

@@ -82,14 +82,14 @@ def ignores_everything(tmp_path_factory):
     return storefront_hunt(tmp_path_factory.mktemp("ignores"), ignores=fields, status=status)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("words", IGNORED)
 def test_each_ignored_field_is_its_own_cause(ignores_everything, words):
     plan = find_scenario(ignores_everything, words)
     assert ignored_in(ignores_everything, plan) == [IGNORED[words]]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_of_several_edits_only_the_ignored_one_is_blamed(tmp_path):
     hunt = storefront_hunt(tmp_path, ignores=["initImage"])
     create, ignored = find_scenario(hunt, "spec.initImage").operations
@@ -126,7 +126,7 @@ def test_an_accepted_removal_does_not_cover_other_edits(ignores_everything, verb
     assert [bool(ledger.acceptance_of(each)) for each in sightings] == covered
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_claims_of_a_stateful_set_must_grow(tmp_path):
     config = config_of("database.yaml", controllers=WITH_PODS)
     hunt = OperatorHunt(database_operator(tmp_path, "forgets_its_claims"), config)
@@ -147,7 +147,7 @@ def reconcile(site):
 """
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("child", "is_task"),
     [
@@ -193,7 +193,7 @@ def test_an_immutable_object_may_stay_only_if_the_edit_shows_elsewhere():
     assert not is_stale([new, scaled], [old, unscaled], [old, scaled])
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_response_in_the_status_is_quoted_and_hides_no_other_field(tmp_path):
     hunt = storefront_hunt(tmp_path, refuses=["port"], ignores=["size"])
     assert not hunt.screening.is_usable(find_scenario(hunt, "spec.port"), is_scenario=True)
@@ -202,7 +202,7 @@ def test_a_response_in_the_status_is_quoted_and_hides_no_other_field(tmp_path):
     assert ignored_in(hunt, find_scenario(hunt, "spec.size")) == ["spec.size"]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_an_invalid_guess_is_followed_by_another_value(tmp_path):
     hunt = storefront_hunt(tmp_path, ignores=["pullPolicy"])
     plan = find_scenario(hunt, "spec.pullPolicy")
@@ -211,7 +211,7 @@ def test_an_invalid_guess_is_followed_by_another_value(tmp_path):
     assert "Always" in plan.operations[-1].words and ignored_in(hunt, plan) == ["spec.pullPolicy"]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_correct_operator_passes_and_the_pass_lists_unchecked_fields(tmp_path):
     hunt = storefront_hunt(tmp_path, keeps_history=True)
     for words in ("spec.size", "spec.timeout", "spec.podAnnotations", "spec.comment"):

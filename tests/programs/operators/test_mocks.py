@@ -79,7 +79,7 @@ def database_mock(request, state):
     return 3, f"{' '.join(request.command)}: {request.stdin.decode()}", "warning"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("checks", [False, True])
 def test_crash_after_a_call_duplicates_a_resource_unless_checked(tmp_path, checks):
     mock_http("storage.test")(storage_mock)
@@ -202,7 +202,7 @@ def test_mock_http_rejects_a_url_as_host():
         mock_http("https://storage.test")
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_python_client_runs_a_command(tmp_path):
     mock_exec("db-*")(database_mock)
     pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "db-0"}, **OBJECTS["Pod"]}

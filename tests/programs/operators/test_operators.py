@@ -73,7 +73,7 @@ def fault_free_run(hunted: OperatorHunt, steps: int = 1) -> OperatorRun:
 MAKES_A_MAP = 'ask("POST", MAPS, {"metadata": {"name": site["name"]}})'
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_crash_between_two_writes_is_found_and_reported_in_one_step() -> None:
     pytest.importorskip("kopf", reason="pip install kopf")
     pytest.importorskip("kubernetes", reason="pip install kubernetes")
@@ -101,7 +101,7 @@ def test_crash_between_two_writes_is_found_and_reported_in_one_step() -> None:
     assert better.differs.startswith("request ")
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_runs_with_the_same_seed_are_identical() -> None:
     pytest.importorskip("kopf", reason="pip install kopf")
     pytest.importorskip("kubernetes", reason="pip install kubernetes")
@@ -116,7 +116,7 @@ def test_runs_with_the_same_seed_are_identical() -> None:
     assert len({tuple(run.cluster.session.run.actions) for run in runs}) == 1
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_fixed_operator_survives_the_fault_that_breaks_the_buggy_one() -> None:
     pytest.importorskip("kopf", reason="pip install kopf")
     pytest.importorskip("kubernetes", reason="pip install kubernetes")
@@ -128,7 +128,7 @@ def test_fixed_operator_survives_the_fault_that_breaks_the_buggy_one() -> None:
     assert outcome.cluster.broken == ()
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_orphaned_objects_are_reported(tmp_path: Path) -> None:
     hunted = hunt_for_plain_operator(tmp_path, MAKES_A_MAP)
     assert fault_free_run(hunted).cluster.broken == ()
@@ -149,14 +149,14 @@ def test_operator_that_deletes_unowned_objects_is_reported(tmp_path: Path) -> No
     assert "operator_deletes_only_owned_objects" in fault_free_run(hunted).cluster.broken
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_nondeterministic_operator_is_reported(tmp_path: Path) -> None:
     real = MAKES_A_MAP.replace('"name"]}', '"name"], "labels": {"t": str(time.process_time_ns())}}')
     hunted = hunt_for_plain_operator(tmp_path, real).go(Budget(steps=1), 0)
     assert "not deterministic at request " in hunted.differs
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("text", "expected"),
     [
@@ -191,7 +191,7 @@ def test_operator_hunt_needs_a_custom_resource() -> None:
         OperatorHunt(OperatorProgram(str(EXAMPLES / "websites.py")), load_cluster_config([]))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_stale_cache_makes_an_operator_restart_two_members_at_once() -> None:
     pytest.importorskip("kubernetes", reason="pip install kubernetes")
     load_extensions([str(EXAMPLES / "quorum.py")])

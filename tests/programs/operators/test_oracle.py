@@ -28,7 +28,7 @@ pytestmark = pytest.mark.usefixtures("shared_fork_server")
 SAME_END = "operator_converges_to_fault_free_state"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_wrong_phase_is_reported_but_times_and_counters_are_not(tmp_path):
     source = """
     def reconcile(site):
@@ -109,7 +109,7 @@ def test_objects_with_random_names_are_paired_by_content():
     ]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_timer_that_updates_the_status_has_converged(tmp_path):
     source = """
     def reconcile(site):
@@ -188,7 +188,7 @@ def test_a_status_without_its_subresource_raises_the_generation(tmp_path):
     assert cluster.broken == ()
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_operators_own_config_and_pods_are_not_violations(tmp_path):
     source = """
     PODS, labels = "/api/v1/namespaces/default/pods", {"app": "web"}

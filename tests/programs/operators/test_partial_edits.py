@@ -59,6 +59,7 @@ def assumptions(hunt):
     return [each.reason for each in hunt.go(Budget(seconds=0), 0).coverage.assumed_fields]
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("usage", "expected"),
     [
@@ -93,6 +94,7 @@ def test_pods_that_cannot_reload_a_value_must_be_restarted(tmp_path, usage, expe
     assert verdict(pod_hunt(tmp_path, usage), "level") == expected
 
 
+@pytest.mark.costly
 def test_the_trace_of_an_unrestarted_pod_replays(tmp_path):
     hunt = pod_hunt(tmp_path, ALL_KEYS)
     cluster = hunt.judged(find_scenario(hunt, "level"), ()).cluster
@@ -101,18 +103,21 @@ def test_the_trace_of_an_unrestarted_pod_replays(tmp_path):
     assert [each.evidence for each in replay(trace).findings] == [trace.evidence]
 
 
+@pytest.mark.costly
 def test_a_pass_says_who_restarts_the_pods(tmp_path):
     hunt = pod_hunt(tmp_path, RELOADER % ("reloader.stakater.com/auto", "true"))
     assert verdict(hunt, "level") == "assumed"
     assert assumptions(hunt) == ["Reloader restarts the pods that use ConfigMap default/home"]
 
 
+@pytest.mark.costly
 def test_a_pass_says_that_the_application_must_reload_a_mounted_file(tmp_path):
     hunt = pod_hunt(tmp_path, MOUNT % "")
     assert verdict(hunt, "level") == "assumed"
     assert_documented("\n".join(hunt.go(Budget(seconds=0), 0).coverage.lines()))
 
 
+@pytest.mark.costly
 def test_a_stale_object_does_not_hide_an_unrestarted_pod(tmp_path):
     usage = ALL_KEYS + "\nis_new(site, 'secrets', stringData=data)"
     assert (
@@ -120,6 +125,7 @@ def test_a_stale_object_does_not_hide_an_unrestarted_pod(tmp_path):
     )
 
 
+@pytest.mark.costly
 def test_a_value_may_be_meant_only_for_new_replicas(tmp_path):
     source = """
     apply(); old or report(peers=spec["size"])
@@ -239,6 +245,7 @@ def test_a_count_of_zero_that_is_replaced_is_listed(tmp_path, count, expected):
     assert verdict(site_hunt(tmp_path, source, size=1), "to 0") == expected
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("strategy", "expected"), [("OnDelete", "assumed"), ("RollingUpdate", "held")]
 )
@@ -274,6 +281,7 @@ def test_a_derived_status_value_is_not_excused_by_an_updated_one(tmp_path):
     assert verdict(site_hunt(tmp_path, source, days=30), "days") == "assumed"
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("key", ["created", "summary"])
 def test_a_status_that_only_a_kopf_creation_handler_writes_is_listed(tmp_path, key):
     pytest.importorskip("kopf")
@@ -377,6 +385,7 @@ def test_a_report_of_completion_does_not_excuse_an_unready_workload(tmp_path):
     ]
 
 
+@pytest.mark.costly
 def test_a_stale_status_passes_as_an_assumption(hunt):
     body = reconcile_body(f"apply(); 'status' in site or {URL}")
     code, printed = hunt(body, "--steps", "1", output="text")

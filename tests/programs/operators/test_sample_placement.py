@@ -44,7 +44,7 @@ def test_a_named_storage_class_is_generated_unless_the_manifests_have_one(tmp_pa
     assert classes(f"---\n{own}") == {"wavetank", "a"}
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("watched", "namespace", "code", "message"),
     [

@@ -126,6 +126,7 @@ def probe():
     assert status_result(outcome) == ("AWS_REGION",)
 
 
+@pytest.mark.costly
 def test_an_operator_that_waits_for_a_blocked_connection_is_undecided(tmp_path, listener):
     source = f"""
     import socket
@@ -194,6 +195,7 @@ def test_a_script_that_serves_metrics_and_expects_to_be_in_a_pod_runs(tmp_path):
     assert (status_result(outcome), outcome.cluster.refused) == ("default", {})
 
 
+@pytest.mark.costly
 def test_a_library_is_imported_once_with_the_environment_that_the_operator_set(
     tmp_path, monkeypatch
 ):
@@ -226,6 +228,7 @@ def _run_program(tmp_path, source):
     return hunt.runner.run(hunt.config, (), FaultSchedule(given=()))
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("registry", "entry_point"),
     [("kopf.OperatorRegistry()", "the __main__ block"), ("None", "kopf's default registry")],

@@ -87,7 +87,7 @@ def reconcile(site):
 """
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("no_nodes")
 def test_a_script_with_two_findings_and_one_selected_invariant(tmp_path, capsys):
     script = tmp_path / "script.yaml"
@@ -140,7 +140,7 @@ def test_a_bad_script_is_bad_input(tmp_path, text, message):
         read_script(tmp_path / "script.yaml", load_cluster_config([str(EXAMPLES)]))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_damage_that_a_slow_resync_repairs_is_no_finding(tmp_path):
     source = """
     tried = {}

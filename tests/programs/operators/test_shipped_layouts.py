@@ -38,7 +38,7 @@ def _hunt(folder, body, *names, steps=1):
     return hunt.go(Budget(steps=steps), 0, known=KnownFindings.of("operator", []))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("main", "imported", "files"),
     [
@@ -63,7 +63,7 @@ def test_a_package_may_contain_a_module_of_its_own_name(tmp_path, main, imported
     assert [each.metadata.name for each in run_creation_scenario(hunt).cluster.created] == ["found"]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_skipped_sample_names_its_pending_pod(tmp_path):
     body = f"{NEEDS_DEVICE}        is_new(site, 'configmaps')"
     (skipped,) = _hunt(tmp_path, body, "plain", "gpu").skipped
@@ -77,14 +77,14 @@ def test_a_hunt_is_not_left_with_only_samples_that_have_no_effect(tmp_path):
     assert any("phase=Pending" in each for each in result.doubts)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_failure_names_a_pod_that_never_started(tmp_path):
     body = f"{NEEDS_DEVICE}        is_new(site, 'configmaps', data={{'no spaces': 'a'}})"
     result = _hunt(tmp_path, body, "gpu")
     assert result.found and "pending without faults: Pod default/gpu" in result.coverage.notes[0]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_time_limit_ends_a_series_of_denied_edits(tmp_path, monkeypatch):
     screened = []
     monkeypatch.setattr(
@@ -104,7 +104,7 @@ def test_a_status_that_is_created_with_its_sample_is_noted(tmp_path, subresource
     assert sum("created with the sample's status" in each for each in notes) == count
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_denied_edits_of_one_part_of_the_spec_do_not_delay_a_verdict(tmp_path, monkeypatch):
     def deny_template(self, plan, whole):  # as a webhook would, unknown to the schema
         return "immutable" if "template" in plan.operations[-1].target_field else ""

@@ -121,7 +121,7 @@ def test_secrets_that_a_sample_names_get_placeholders_if_needed(tmp_path, capsys
     assert re.findall(r"placeholder for Secret default/(.*),", capsys.readouterr().out) == supplied
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_hunt_with_placeholders_starts_again_in_the_watched_namespace(tmp_path, capsys):
     source = SAMPLE_SECRETS.replace("BODY", "pass").replace("NAMESPACE", "own")
     site = write(tmp_path / "site.yaml", Path(SITE).read_text().replace(", namespace: default", ""))
@@ -244,7 +244,7 @@ CLIENTS = {
 }
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("client", CLIENTS)
 def test_a_python_operator_uses_the_files_of_its_service_account(tmp_path, client):
     pytest.importorskip(client)
@@ -258,7 +258,7 @@ def test_a_python_operator_uses_the_files_of_its_service_account(tmp_path, clien
     assert any(ACCOUNT in each for each in cluster.notes)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_kopf_logs_in_with_the_service_account(tmp_path):
     pytest.importorskip("kopf")
     source = """
@@ -326,7 +326,7 @@ def main():
 """
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("start", ["call()", "pass"])
 @pytest.mark.usefixtures("no_nodes")
 def test_the_printed_skeleton_lets_the_next_hunt_run(tmp_path, capsys, start):

@@ -20,7 +20,7 @@ from wavetank.programs.serve.fault_schedule import (
     InjectedFault,
 )
 
-pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_fork_server")]
+pytestmark = [pytest.mark.costly, pytest.mark.usefixtures("shared_fork_server")]
 
 SCALES_DOWN = """
 CORE, SETS = "/api/v1/namespaces/default", "/apis/apps/v1/namespaces/default/statefulsets"

@@ -92,6 +92,7 @@ def test_an_edit_that_was_not_compared_is_not_tested(tmp_path, runs, monkeypatch
     ]
 
 
+@pytest.mark.costly
 def test_the_limit_keeps_an_edit_that_has_been_judged_as_refused(tmp_path, runs, monkeypatch):
     source = """
     if old and spec["m"] != old["data"]["m"]:
@@ -112,6 +113,7 @@ def test_the_limit_keeps_an_edit_that_has_been_judged_as_refused(tmp_path, runs,
     assert [each.field for each in result.coverage.assumed_fields] == ["spec.m"]
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("known", [NOTHING_KNOWN, None])
 def test_a_late_violation_is_confirmed_but_not_shrunk(tmp_path, runs, monkeypatch, known):
     hunt = python_hunt(tmp_path, FORGETFUL)
@@ -134,6 +136,7 @@ def test_a_violation_that_outlasts_the_grace_period_rules_out_a_pass(tmp_path, r
     assert result.doubts[0].startswith("suspected, but not confirmed in time: operator_")
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("jobs", [1, 2])
 def test_a_violation_of_a_command_that_was_not_repeated_rules_out_a_pass(
     tmp_path, runs, monkeypatch, jobs
@@ -150,6 +153,7 @@ def test_a_violation_of_a_command_that_was_not_repeated_rules_out_a_pass(
     assert "not confirmed in time" in result.doubts[0] and "is missing" in result.doubts[0]
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("is_command", [False, True])
 def test_the_limit_ends_a_run_midway(tmp_path, monkeypatch, is_command):
     body = f"        open({str(tmp_path / 'sizes')!r}, 'a').write(str(site['spec']['size']))"

@@ -168,6 +168,7 @@ def test_a_switch_that_leaves_the_objects_must_be_a_pause(tmp_path, field, sourc
     assert verdict(site_hunt(tmp_path, source, **{field: field == "enabled"}), field) == expected
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("source", "field", "expected"),
     [
@@ -246,6 +247,7 @@ def test_a_refused_edit_does_not_excuse_a_resource_that_was_never_ready(tmp_path
     assert doubts == ["Site default/home ends with Ready=False (Quorum)"]
 
 
+@pytest.mark.costly
 def test_an_edit_whose_request_is_rejected_is_reported_once(tmp_path):
     source = """
     container = {"name": "a", "image": "a:1", "args": [str(spec["size"])]}
@@ -260,6 +262,7 @@ def test_an_edit_whose_request_is_rejected_is_reported_once(tmp_path):
     ]
 
 
+@pytest.mark.costly
 def test_a_job_without_labels_ends_alike_whether_or_not_it_is_written_again(tmp_path):
     source = """
     template = {"spec": {"restartPolicy": "Never", "containers": [{"name": "a", "image": "a:1"}]}}
@@ -270,6 +273,7 @@ def test_a_job_without_labels_ends_alike_whether_or_not_it_is_written_again(tmp_
     assert [each.id for each in result.accepted if "labels" in each.id] == []
 
 
+@pytest.mark.costly
 def test_a_message_is_not_taken_for_a_fix(tmp_path):
     hunt = site_hunt(tmp_path, "old or apply()")
     plan = find_scenario(hunt, "size")
@@ -280,6 +284,7 @@ def test_a_message_is_not_taken_for_a_fix(tmp_path):
     assert result.broken == UP_TO_DATE_INVARIANT
 
 
+@pytest.mark.costly
 def test_a_refusal_passes_as_an_assumption(hunt):
     source = """
     is_held = bool(old) and spec["size"] != int(old["data"]["size"])

@@ -32,7 +32,7 @@ def upgrade_hunt(tmp_path, option, controllers="none"):
     return OperatorHunt(runner, case_config(controllers=controllers), has_upgrade=True)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_restart_of_pods_is_reported_with_its_cause(tmp_path):
     hunt = upgrade_hunt(tmp_path, "new_image", WITH_PODS)
     assert hunt.judged(find_scenario(hunt, "upgrades"), ()).cluster.broken == ()
@@ -40,7 +40,7 @@ def test_a_restart_of_pods_is_reported_with_its_cause(tmp_path):
     assert "restarts Pod default/home-0: StatefulSet default/home changes in spec.template" in note
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_finalizer_of_the_old_version_must_be_removed(tmp_path):
     hunt = upgrade_hunt(tmp_path, "new_finalizer")
     assert "before it tested the upgrade" in hunt.go(Budget(seconds=0), 0).doubts[0]
@@ -127,7 +127,7 @@ def test_an_upgrade_is_compared_with_a_fresh_installation(tmp_path, old, new, su
     assert [note in each for each in listed] == [True] * bool(note)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_what_an_upgrade_leaves_or_omits_is_not_blamed_on_a_later_edit(tmp_path):
     hunt = versions_hunt(tmp_path, "apply()", "expose()")
     assert finding_ids(hunt, "upgrades", "size") == []
@@ -139,7 +139,7 @@ def test_what_an_upgrade_leaves_or_omits_is_not_blamed_on_a_later_edit(tmp_path)
     assert [each.evidence for each in replay(trace).findings] == [trace.evidence]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_crash_in_a_migration_is_found(tmp_path):
     new = """
     if old:
@@ -155,7 +155,7 @@ def test_a_crash_in_a_migration_is_found(tmp_path):
     assert cluster.broken == ("operator_converges_to_fault_free_state",)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("start", ["- create: Site/home\n", ""])
 def test_an_upgrade_in_a_script_is_compared(hunt, tmp_path, start):
     (tmp_path / "script.yaml").write_text(start + "- {patch: Site/home, with: {spec: {size: 2}}}")

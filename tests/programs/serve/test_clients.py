@@ -24,7 +24,7 @@ def longer_quiet_period(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("wavetank.programs.serve.server.CLIENT_QUIET_PERIOD_S", 0.2)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("does", OPERATIONS.values(), ids=map(": ".join, OPERATIONS))
 def test_client_operation_works_against_the_served_cluster(
     does: Operation, cluster: Cluster

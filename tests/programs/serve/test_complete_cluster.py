@@ -272,7 +272,7 @@ def test_a_secret_that_a_job_would_create_gets_a_placeholder(client, is_allowed,
     assert any("placeholder" in each for each in client.session.notices) == is_allowed
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_helm_installs_a_chart_whose_hook_expires_at_once(tmp_path, monkeypatch):
     for name in ("JOB_TTL_GRACE_S", "MAX_JOB_TTL_DELAY_S"):
         monkeypatch.setattr(f"wavetank.programs.serve.server.{name}", HANG_SECONDS)

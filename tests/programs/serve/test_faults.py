@@ -58,7 +58,7 @@ class Client:
         return watch
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_same_seed_fails_the_same_requests() -> None:
     def codes(seed: int) -> list[int]:
         client = Client(seed=seed)

@@ -6,7 +6,7 @@ import pytest
 
 from tests.support.apart import run_pytest_in_fork
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.costly
 
 pytest_plugins = ["pytester"]
 

@@ -18,6 +18,7 @@ from wavetank.programs.serve.cluster import empty_cluster_config
 pytestmark = pytest.mark.slow
 
 
+@pytest.mark.costly
 def test_kubectl_follows_a_log_until_its_container_exits(tmp_path):
     behaviour = Behaviour(ends_after=100, logs=["start", (70, "late")], logs_at_exit=["done"])
     config = evolve(empty_cluster_config(), behaviours=FrozenMap({"etl:1": behaviour}))

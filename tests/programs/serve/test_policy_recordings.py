@@ -68,6 +68,7 @@ def policy_response_fields(answer):
     )
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("name", ["pod-security-1", "pod-security-2", "rbac-1", "rbac-2"])
 def test_model_responses_match_the_real_server(name):
     session = Session(evolve(empty_cluster_config(), release="1.34"))

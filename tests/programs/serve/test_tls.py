@@ -135,7 +135,7 @@ def test_an_edited_file_of_the_service_account_stays(secure, tmp_path):
     }
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_command_runs_as_a_service_account(manifests, capfd):
     script = f"""
         {require_program("kubectl")} auth whoami
@@ -158,7 +158,7 @@ console.log(JSON.stringify(nodes.items.map((node) => node.metadata.name)));
 """
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("tls", [False, True])
 def test_the_node_client_accepts_the_kubeconfig(tls):
     folder = require_node_package().parent

@@ -25,7 +25,7 @@ from wavetank.selftest.conformance.kubernetes.replay import replay_sequence
 BUILT_IN = RECORDED / "zero_values_1.34.jsonl.gz"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("name", ["zero_values_1.34", "typed_custom_1.34"])
 def test_responses_differ_from_the_real_server_only_as_listed(name):
     assert unexpected_differences(name) == []
@@ -83,7 +83,7 @@ def through_protobuf(step):
     return evolve(step, body=decode_protobuf(envelope(body["apiVersion"], body["kind"], struct)))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_protobuf_gets_the_same_responses_as_json():
     differences = []
     for sequence in read_recording(BUILT_IN):

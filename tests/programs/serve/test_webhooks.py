@@ -156,7 +156,7 @@ def test_webhook_may_use_the_api_and_is_recalled_if_its_object_changes(bare, hoo
     assert "inner" in hooks.requests[2][1]["oldObject"]["data"] and len(hooks.requests) == 3
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_failures_follow_the_failure_policy(bare, hooks):
     released = threading.Event()
     with running_webhooks() as gone:

@@ -159,6 +159,7 @@ def test_the_budget_that_blocks_a_drain_is_named_after_a_cascade(tank_simulation
     assert text.count("PodDisruptionBudget web refuses the eviction") == 1
 
 
+@pytest.mark.costly
 def test_a_webhook_that_has_recovered_is_named_with_what_it_needs(tank_simulation):
     webhook = {
         "name": "guard.example.com",
@@ -210,6 +211,7 @@ def test_a_rollout_is_not_blamed_for_a_leak_that_the_old_pods_had(tank_simulatio
     assert killed.kind is CauseKind.OOM_KILLED and killed.trigger is None
 
 
+@pytest.mark.costly
 def test_a_cause_mentions_each_disturbance_that_survives_shrinking():
     web, cache = workload("web", 1, pod=apart_from("cache")), workload("cache", 1)
     Path("app.yaml").write_text(yaml.safe_dump_all([*NODES, node("n3"), web, cache]))
@@ -231,6 +233,7 @@ def test_a_cause_mentions_each_disturbance_that_survives_shrinking():
     assert len(unmentioned(with_section(trace, "Cause", ["web is down"]))) == 2
 
 
+@pytest.mark.costly
 def test_an_own_invariant_is_explained_by_an_outage_only_if_it_read_what_that_affects(
     tank_simulation,
 ):

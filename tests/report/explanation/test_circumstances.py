@@ -98,7 +98,7 @@ def test_lost_capacity(tank_simulation, is_replaced):
     assert f"node n1 (cpu 2) was {expected}" in report(cluster)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_slow_replacement_is_not_crowded_out(tank_simulation):
     objects = workload("web", 1, {"readinessProbe": PROBE}), budget("web", maxUnavailable=1)
     slow = {"web:v1": Behaviour(opens_after=120)}

@@ -168,6 +168,7 @@ def test_a_lease_lost_in_a_past_outage_asks_for_a_longer_renew_deadline(full):
     assert "raise the renew_deadline of 10 s" in lines(cluster, has_holder)[-1]
 
 
+@pytest.mark.costly
 def test_a_lost_lease_is_followed_back_to_the_member_until_the_takeover(full):
     cluster = full()
     assert cluster.inject("crash", 1)
@@ -218,6 +219,7 @@ def test_a_workload_with_its_own_problem_stays_the_cause(start):
     assert main_kind(cluster) is CauseKind.SCALED
 
 
+@pytest.mark.costly
 def test_a_slow_call_is_explained_by_the_state_in_which_it_waited(full):
     cluster = full(etcd="external")
     names = (f"probe-{number}" for number in range(99))
@@ -279,6 +281,7 @@ def test_a_member_that_never_started_fails_etcdctl_and_kubectl(full):
     assert lines(cluster, scales)[1:] == cause
 
 
+@pytest.mark.costly
 def test_a_refused_member_change_and_a_removal(full):
     cluster = full()
 
@@ -374,6 +377,7 @@ def test_an_injected_bug_that_loses_an_object():
     )
 
 
+@pytest.mark.costly
 def test_an_availability_guarantee(start):
     cluster = start(machine=FullMachine)
     edit = SourceEdit(
@@ -427,6 +431,7 @@ def test_no_query(tank_simulation):
 """
 
 
+@pytest.mark.costly
 def test_pytest_reports_the_cause_first_and_tries_no_fix(tmp_path, monkeypatch, no_digests):
     monkeypatch.chdir(tmp_path)
     Path("app.yaml").write_text(yaml.safe_dump_all([workload("web", 2), service("web")]))
@@ -503,6 +508,7 @@ def test_without_standbys(tank_simulation):
 """
 
 
+@pytest.mark.costly
 def test_crashed_standbys_are_the_reason_that_nobody_takes_the_lease(tmp_path, no_digests):
     (tmp_path / "test_plane.py").write_text(WITHOUT_STANDBYS)
     report = run_pytest_in_fork(tmp_path, "-q").stdout.str()

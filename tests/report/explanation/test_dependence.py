@@ -31,6 +31,7 @@ def assert_only_circumstance(found, text):
     assert not found.lines() and any(text in each.text for each in found.circumstances)
 
 
+@pytest.mark.costly
 def test_a_failover_explains_only_what_it_has_changed(hosts, request):
     assert hosts.inject("crash_host", "cp1")
     hosts.run_for(15)
@@ -88,6 +89,7 @@ def test_a_dead_node_does_not_explain_what_a_template_prescribes(tank_simulation
     assert "node n1" in explain(cluster, nodes).causes[0].text
 
 
+@pytest.mark.costly
 def test_a_cause_has_each_fault_once_and_no_server_that_never_ran(hosts, request):
     hosts.claim(writes_succeed(within=3))
     assert hosts.etcdctl.member_remove(3) and hosts.hosts.add("cp4")

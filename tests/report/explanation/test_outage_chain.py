@@ -120,7 +120,7 @@ def test_a_wait_that_times_out_is_divided_too(start):
     assert len(parts) == 2 and sum(seconds for seconds, _ in parts) == 100
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_an_election_that_delays_no_timer_is_no_part(start):
     cluster = start(topology={"hosts": 3, "etcd": "external"})
     cluster.claim(requests_succeed("web", within=70))
@@ -131,7 +131,7 @@ def test_an_election_that_delays_no_timer_is_no_part(start):
     assert len(parts) == 2 and "etcd" not in f"{cause}{parts}"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_lost_quorum_is_not_blamed_while_the_pod_starts(start):
     cluster = start(strategy="Recreate", topology={"hosts": 3}, durations={"startup": 60})
     cluster.claim(requests_succeed("web", within=25))
@@ -143,7 +143,7 @@ def test_a_lost_quorum_is_not_blamed_while_the_pod_starts(start):
     assert "Recreate" in cause and "quorum" not in f"{cause}{parts}"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_rollout_and_a_failover_are_both_named(start):
     cluster = start(strategy="Recreate", topology={"hosts": 3}, durations={"startup": 10})
     cluster.claim(requests_succeed("web", within=24))
@@ -155,7 +155,7 @@ def test_a_rollout_and_a_failover_are_both_named(start):
     assert "after a user restarts" in parts[0][1] and "after host cp1" in parts[-1][1]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_two_elections_are_two_parts(start):
     cluster = start(topology={"hosts": 5})
     cluster.claim(writes_succeed(within=2))
@@ -172,7 +172,7 @@ def test_two_elections_are_two_parts(start):
     assert "retry" not in cause
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_free_lease_counts_only_once_a_replica_could_take_it(start):
     cluster = start(topology={"hosts": 3})
     cluster.claim(controllers_reconcile(within=32))
@@ -286,7 +286,7 @@ def test_a_webhook_without_pods_is_divided_by_their_recovery(tank_simulation, tm
     assert "not yet marked NotReady" in detection[1] and "toleration" in eviction[1]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_past_outage_is_described_by_its_longest_obstacle(start):
     cluster = start(topology={"hosts": 3})
     cluster.claim(requests_succeed("web", within=80))
@@ -299,7 +299,7 @@ def test_a_past_outage_is_described_by_its_longest_obstacle(start):
     assert "etcd has no quorum" in cause.splitlines()[1]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_failover_is_not_blamed_on_a_kubelet_that_reconnects_late(start):
     cluster = start(topology={"hosts": 3, "routes": "cp1"})
     cluster.claim(requests_succeed("web", within=65))
@@ -309,7 +309,7 @@ def test_a_failover_is_not_blamed_on_a_kubelet_that_reconnects_late(start):
     assert "no replica holds the Lease" in cause and "kubelet" not in cause
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_kubelet_that_stays_on_a_broken_api_server(start):
     cluster = start(topology={"hosts": 3, "routes": {"n1": "cp2"}})
     assert node_of_web(cluster) == "n1"
@@ -321,7 +321,7 @@ def test_a_kubelet_that_stays_on_a_broken_api_server(start):
     assert "closes_connections=True" in cause
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_server_that_is_not_back_in_the_rotation_is_named(start):
     cluster = start(topology={"hosts": 2, "etcd": "external", "etcd_hosts": 3})
     cluster.claim(writes_succeed(within=1))
@@ -420,7 +420,7 @@ def test_two_faults(tank_simulation):
 """
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_report_and_the_saved_trace_have_the_parts(tmp_path, monkeypatch, no_digests):
     monkeypatch.setattr(FullMachine, "check_model", False)
     (tmp_path / "app.yaml").write_text(yaml.safe_dump_all([workload("web", 1), service("web")]))

@@ -74,7 +74,7 @@ def project(tmp_path, monkeypatch):
     return tmp_path
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("source", [MACHINE, PLAIN_TEST], ids=["machine", "plain"])
 def test_pytest_junit_replay_and_page_agree(project, capsys, source):
     Path("test_web.py").write_text(source)
@@ -94,7 +94,7 @@ def test_pytest_junit_replay_and_page_agree(project, capsys, source):
         assert build_page_data(read_trace(path))["explanation"] == [["Cause", *section["lines"]]]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_check_reports_the_cause_of_a_users_invariant(project):
     Path("checks.py").write_text(INVARIANT)
     options = ["--with=checks.py", "--format=junit", "--summary=summary.md", "--steps=3000"]
@@ -105,7 +105,7 @@ def test_check_reports_the_cause_of_a_users_invariant(project):
         assert line in done.stdout and line in Path("summary.md").read_text().replace("`", "")
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_hunt_prints_and_saves_the_cause(project):
     Path("checks.py").write_text(INVARIANT)
     options = ["--with=checks.py", "--invariant=web_keeps_serving", "--steps=3000", "--jobs=1"]

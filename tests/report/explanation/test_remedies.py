@@ -32,6 +32,7 @@ def about_writes(cluster, seconds):
     return explain(cluster, "writes_succeed", lambda: cluster.run_for(seconds + 1))
 
 
+@pytest.mark.costly
 def test_the_slow_disk_of_a_crashed_member_is_not_blamed(start):
     cluster = start(hosts=3)
     cluster.inject("slow_disk", 2, 2)
@@ -40,6 +41,7 @@ def test_the_slow_disk_of_a_crashed_member_is_not_blamed(start):
     assert "is down" in text and "disk" not in text
 
 
+@pytest.mark.costly
 def test_slow_disks_that_prevent_an_election_outrank_a_stopped_api_server(start):
     cluster = start(hosts=3)
     for member in (2, 3):
@@ -59,6 +61,7 @@ def test_an_isolated_member_needs_no_restore_and_makes_no_peer_faulty(start):
     assert "member 3" not in cause and "snapshot" not in cause
 
 
+@pytest.mark.costly
 def test_a_lost_quorum_outranks_the_virtual_ip(start):
     cluster = start(hosts=2, endpoint="virtual_ip")
     cluster.hosts.shut_down("cp1")
@@ -66,6 +69,7 @@ def test_a_lost_quorum_outranks_the_virtual_ip(start):
     assert "no quorum" in cause and not parts
 
 
+@pytest.mark.costly
 def test_a_failed_call_names_the_fixed_endpoint(start):
     cluster = start(endpoint="host", endpoint_host="cp2", **SPLIT)
     cluster.hosts.shut_down("cp2")
@@ -77,6 +81,7 @@ def test_a_failed_call_names_the_fixed_endpoint(start):
     assert "the control-plane endpoint is host cp2 alone" in cause and "rotation" not in cause
 
 
+@pytest.mark.costly
 def test_a_check_of_nodes_begins_with_those_that_are_not_ready(start):
     cluster = start(routes={"n1": "cp2", "n2": "cp1", "n3": "cp2"}, health_check="port", **SPLIT)
     cluster.inject("cut_host", "cp2")
@@ -103,6 +108,7 @@ def test_more_hosts_are_not_advised_if_etcd_was_at_fault(start):
     assert cause.endswith("resets the back-off")
 
 
+@pytest.mark.costly
 def test_every_crashed_replica_is_named(start):
     cluster = start(hosts=3)
     cluster.claim(controllers_reconcile(within=25))

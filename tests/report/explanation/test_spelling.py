@@ -85,6 +85,7 @@ def start_two(tank_simulation, tmp_path, monkeypatch):
     return lambda **more: start(tank_simulation, *objects, options=more)
 
 
+@pytest.mark.costly
 def test_a_restart_is_explained_in_every_spelling(start_two):
     cluster = start_two()
     assert cluster.inject("container_crashes", key_of(cluster.state.pods_of("web")[0]))
@@ -94,6 +95,7 @@ def test_a_restart_is_explained_in_every_spelling(start_two):
     assert_always_explained(cluster, value, "Deployment web has 1 restarted container")
 
 
+@pytest.mark.costly
 def test_only_a_check_that_reads_the_control_plane_blames_it(start_two):
     cluster = start_two(control_plane=ControlPlaneConfig(hosts=3, etcd="external"))
     assert cluster.inject("crash_host", "cp1")
@@ -104,6 +106,7 @@ def test_only_a_check_that_reads_the_control_plane_blames_it(start_two):
     assert_always_explained(cluster, leader, "the control plane does not work")
 
 
+@pytest.mark.costly
 def test_a_failover_explains_a_leader_that_is_compared_but_not_one_that_is_asked(tank_simulation):
     plane = ControlPlaneConfig(hosts=3)
     hosts = tank_simulation(machine=FullMachine, control_plane=plane, check_model=False)

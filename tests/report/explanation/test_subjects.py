@@ -95,7 +95,7 @@ def test_blocked_node_replacement_names_the_budget(tank_simulation, trace_of):
     assert_documented(str(caught.value))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_wait_without_a_query_names_the_broken_workload(tank_simulation, trace_of):
     objects = workload("db", 1), workload("web", 1, LIMITED)
     cluster = start(tank_simulation, *objects, behaviours=TOO_LARGE)
@@ -174,7 +174,7 @@ def test_earlier_rejections_are_not_the_cause_of_a_later_outage(tank_simulation)
         assert not cluster.kubectl.apply(invalid)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_claim_about_metadata_has_no_cause(tank_simulation, trace_of):
     cluster = start(tank_simulation, workload("web", 1, LIMITED), behaviours=TOO_LARGE)
     cluster.kubectl.scale("web", 2)
@@ -250,7 +250,7 @@ def test_rejection_by_a_webhook_says_why_the_webhook_is_down(tank_simulation):
     assert "scaled Deployment gate from 1 to 0" in scaled
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_bars_and_cause_follow_the_needs_of_a_claim(tank_simulation, trace_of, tmp_path):
     objects = workload("web", 1), service("web"), workload("db", 1), service("db")
     cluster = start(tank_simulation, *objects, options={"durations": {"endpoints": 0}})
@@ -284,7 +284,7 @@ TestShop = Shop.TestCase
 """
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_built_in_convergence_invariant_gets_the_cause_of_its_workload(tank_simulation):
     Path("app.yaml").write_text(yaml.safe_dump_all([node("n1"), *gate()]))
     cluster = tank_simulation("app.yaml", check_model=False)
@@ -307,7 +307,7 @@ def test_built_in_convergence_invariant_gets_the_cause_of_its_workload(tank_simu
     assert explanation is not None and explain_no_convergence(alone) == explanation
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_explanation_follows_a_change_of_the_manifests(tmp_path):
     def write(prefix, limit):
         web = workload("web", 1, {"resources": {"limits": {"memory": limit}}})

@@ -14,7 +14,7 @@ from wavetank.report.page_data import build_page_data
 from wavetank.report.timeline import event_lanes
 from wavetank.stateful import FullMachine
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.costly
 
 
 def test_a_failover_is_visible_and_routine_steps_are_folded(tank_simulation):

@@ -233,7 +233,7 @@ def test_a_single_replica_is_packed_if_users_can_scale_it(cluster):
     assert labels(config) == ["scheduled by preference on node n1"]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_plan_packs_the_workload_that_others_crowd_out(cluster):
     placement = worst_placements(KUBE, cluster(*CROWDED, images=("web:2",))).placements[-1]
     assert placement.label.startswith("Deployment web packed on node n1")
@@ -257,7 +257,7 @@ def test_packing_leaves_room_for_pods_that_need_the_node(cluster, other):
     assert most == (2 if other["kind"] == "DaemonSet" else 3)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_twelve_workloads_need_few_placements(cluster):
     config = cluster(*(workload(f"w{n}", 3, 150) for n in range(12)), zones="abcab")
     layouts = list(reached_layouts(config))
@@ -276,7 +276,7 @@ def test_nodes_are_chosen_by_name_and_not_if_tainted(cluster):
     assert where(converged(placement.config)) == {"x.y": 3}
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_volumes_that_wait_for_their_pods_do_not_prevent_a_plan(cluster):
     storage_class = {
         "apiVersion": "storage.k8s.io/v1",

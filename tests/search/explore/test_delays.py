@@ -36,7 +36,7 @@ def no_recovery_phase(monkeypatch):
     monkeypatch.setattr(search.Run, "settle", lambda run: ())
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_race_needs_one_delay_and_is_saved_as_a_trace(wavetank, tmp_path, no_recovery_phase):
     only = ("--invariant", "replicaset_creates_no_surplus_pods")
     done = wavetank("explore", "--defect", "B1", *only, "--delays", "2", "--format", "json")
@@ -79,7 +79,7 @@ def test_every_request_is_failed_in_each_allowed_way(no_recovery_phase):
     assert not any(type(each) is Crash for each in actions)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_two_deviations_are_tried_only_after_all_single_ones(no_recovery_phase):
     def at_most_one_is_down(plane):
         if sum(not process.up for process in plane.processes.values()) > 1:
@@ -92,7 +92,7 @@ def test_two_deviations_are_tried_only_after_all_single_ones(no_recovery_phase):
     assert [type(each) for each in result.trace.actions] == [Crash, Crash]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_merging_loses_no_state_and_no_ghost_value(monkeypatch, no_recovery_phase):
     @ghost("kube", start=lambda plane: 0, when=lambda plane: plane.informers)
     def cache_changes(count, before, seen, after):

@@ -100,7 +100,7 @@ def test_step_invariant_reading_all_links_disables_the_reduction() -> None:
     assert "looks reads the network links" in explored.method.given_up[0]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("confluence", [False, True])
 def test_step_invariant_sees_messages_behind_the_queue_head(confluence: bool) -> None:
     def no_copy_waits(before: Any, action: Action, after: Any) -> Iterator[str]:
@@ -117,7 +117,7 @@ def test_step_invariant_sees_messages_behind_the_queue_head(confluence: bool) ->
     assert not explored.method.given_up
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_message_dropped_by_a_full_link_is_not_in_flight() -> None:
     def commit_is_announced(before: Any, action: Action, after: Any) -> Iterator[str]:
         if action == Deliver(2, 1) and before.node(1).commit < after.node(1).commit == 2:
@@ -155,7 +155,7 @@ def test_violation_with_an_empty_message_is_found(kind: Kind) -> None:
     assert not explored.method.given_up  # the tables have seen it, not a spot check
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_an_invariant_that_reads_members_for_one_link_only() -> None:
     def one_hears_early(group: Any) -> Iterator[str]:
         asked = any(each.type.name == "VOTE" for each in group.network.waiting(3, 1))

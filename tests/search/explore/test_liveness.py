@@ -111,7 +111,7 @@ def find_violation(doors: str, recovery: tuple[Action, ...], *invariants: Invari
     return explore(SearchProblem(model, None, invariants), liveness=True).trace
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_livelock_is_saved_with_its_loop(wavetank: Callable[..., Any], tmp_path: Path) -> None:
     own = ("--with", str(ROOT / "examples/own_model.py"))
     assert (

@@ -45,7 +45,7 @@ COUNTS = {
 """States, orbits; and both again with confluence."""
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("line", COUNTS)
 def test_the_counts_are_pinned(line: str) -> None:
     ways: Any = [(how, on) for on in (False, True) for how in ("tables", "symmetry")]
@@ -64,7 +64,7 @@ ORBITS = {
 }
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("line", ORBITS)
 def test_orbit_count_matches_brute_force_permutation(line: str) -> None:
     (names, depth), question = ORBITS[line], problem_with_all_invariants(line)
@@ -78,7 +78,7 @@ def test_orbit_count_matches_brute_force_permutation(line: str) -> None:
     assert explored.searched.distinct == len(orbits) < len(states)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_both_reductions_save_99_percent_of_steps() -> None:
     """With all invariants: one that makes steps look different to the tables would spoil it."""
     explored = explore(problem_with_all_invariants("raft"), how="symmetry", confluence=True)
@@ -161,7 +161,7 @@ def test_message_wrongly_treated_as_ignored_is_detected(
     assert explored.searched.distinct == COUNTS["raft members=2"][0]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_unchecked_queues_are_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     """Also where the invariant holds in all of them."""
 

@@ -12,7 +12,7 @@ from tests.search.generation.census import Census
 from tests.search.generation.read_fields import ROOT, read_fields, well_known_keys
 from wavetank.model.api.kind_table import KINDS
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.costly
 
 GAPS = {
     section: {name for names in reasons.values() for name in names}

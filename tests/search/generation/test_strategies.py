@@ -13,14 +13,14 @@ FEW = settings(
 SEARCH = settings(FEW, max_examples=300, derandomize=True, phases=[Phase.generate, Phase.shrink])
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_simplest_cluster_is_one_replica_on_one_node():
     config = find(strategies.clusters(), lambda config: True, settings=SEARCH)
     assert [(each.kind, each.spec.replicas) for each in config.objects] == [("Deployment", 1)]
     assert (len(config.nodes), config.edits, config.api_servers) == (1, (), 1)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_cluster_shrinks_to_what_the_property_needs():
     def is_paused(config):
         return any(each.kind == "Deployment" and each.spec.paused for each in config.objects)

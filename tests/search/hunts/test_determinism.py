@@ -25,7 +25,7 @@ def hunted_actions(seed, hash_seed, models=("raft", "etcd", "kube", "full")):
     return subprocess.check_output(command, env=os.environ | {"PYTHONHASHSEED": hash_seed})
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_only_the_seed_decides_the_actions():
     actions = hunted_actions("0", "1")
     assert actions == hunted_actions("0", "2")

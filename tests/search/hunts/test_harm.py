@@ -48,7 +48,7 @@ def set_step_limits(monkeypatch, timelines=0, random=0):
     monkeypatch.setattr(harm_module, "RANDOM_STEPS", random)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_harm_is_a_shrunk_violation_of_a_guarantee_that_needs_the_bug(monkeypatch):
     set_step_limits(monkeypatch, random=2000)
     deviation = shipped_trace("raft-R4")
@@ -153,7 +153,7 @@ def test_no_search_follows_a_guarantee_or_a_trace_that_does_not_reproduce():
     assert search_deviation_impact(evolve(shipped_trace("raft-W1"), defect=None)) is None
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_command_reports_the_harm_beside_the_deviation(tmp_path, capsys, monkeypatch):
     set_step_limits(monkeypatch, random=2000)
     hunt = ["hunt", "--defect=R3", "--invariant=reference", "--steps=5000"]
@@ -193,7 +193,7 @@ TestFaulty = Faulty.TestCase
 """
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("is_machine", [False, True])
 def test_pytest_reports_the_harm(pytester, monkeypatch, is_machine):
     set_step_limits(monkeypatch, random=2000)

@@ -25,7 +25,7 @@ FOUND |= {"E5": 0, "E20": 6}
 """Planted bugs, each with a seed from which it is found soon."""
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("name", FOUND)
 def test_planted_bug_is_found_and_its_trace_holds_without_it(name: str) -> None:
     trace = hunt_for(name, seed=FOUND[name], budget=Budget(steps=60_000)).traces[0]
@@ -42,7 +42,7 @@ def test_the_same_seed_is_the_same_hunt() -> None:
     assert (first.steps, first.kinds) == (second.steps, second.kinds)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("name", ["raft", "etcd"])
 def test_the_clean_model_holds(name: str) -> None:
     """For a while; ``make hunt`` goes on for longer, in every model."""

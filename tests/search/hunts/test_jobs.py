@@ -24,7 +24,7 @@ from wavetank.search.hunts.request import HuntRequest
 WORDS = {"model": "raft", "defect": "R3", "seed": 7, "budget": "4000"}
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("jobs", ["1", "2"])
 def test_task_result_is_independent_of_the_worker(wavetank: Callable[..., Any], jobs: str) -> None:
     (task,) = plan_task_round(ParallelHunt(HuntRequest.of(**WORDS), WORDS), 0, ())
@@ -59,7 +59,7 @@ def test_tasks_share_the_steps_of_the_budget() -> None:
     assert len({task.words["seed"] for task in tasks}) == 3
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_finding_is_reported_before_its_task_ends() -> None:
     whole = ParallelHunt(HuntRequest.of(**WORDS), WORDS, findings_max=9)
 
@@ -102,7 +102,7 @@ def test_a_hunt_without_a_run_is_undecided() -> None:
     )
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_dask_worker_that_is_killed_loses_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
     distributed = pytest.importorskip("distributed")
     monkeypatch.setattr(parallel, "MAX_TASK_STEPS", 40)
@@ -132,7 +132,7 @@ def test_a_dask_worker_that_is_killed_loses_nothing(monkeypatch: pytest.MonkeyPa
     assert result.causes[0].times == sum(part.counts[0][1] for part in alone)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(("stops", "reason"), [(False, "has no worker"), (True, "has stopped")])
 def test_a_hunt_that_dask_cannot_run_is_undecided(monkeypatch, capsys, stops, reason) -> None:
     distributed = pytest.importorskip("distributed")

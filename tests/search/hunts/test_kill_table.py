@@ -26,12 +26,14 @@ def nobody_stands(group):
 '''
 
 
+@pytest.mark.costly
 def test_a_defect_is_found_and_the_clean_model_holds_beside_it(wavetank) -> None:
     done = wavetank("bench", "defects", "R3", *QUICKLY, "--clean", "--format=json")
     (row,) = json.loads(done.stdout)
     assert (done.returncode, row["found"], row["false_alarms"], row["clean"]) == (0, 2, {}, "held")
 
 
+@pytest.mark.costly
 def test_violation_without_the_defect_is_not_counted(wavetank, tmp_path: Path) -> None:
     (tmp_path / "strict.py").write_text(TOO_STRICT)
     done = wavetank("bench", "defects", "R3", *QUICKLY, "--clean", "--with", "strict.py")
@@ -43,6 +45,7 @@ def test_violation_without_the_defect_is_not_counted(wavetank, tmp_path: Path) -
     )
 
 
+@pytest.mark.costly
 def test_trace_of_a_cached_hunt_is_saved(wavetank, tmp_path: Path) -> None:
     for folder in ("first", "again"):
         wavetank("bench", "defects", "R3", *QUICKLY, "--keep", "kept.json", "--save", folder)
@@ -50,6 +53,7 @@ def test_trace_of_a_cached_hunt_is_saved(wavetank, tmp_path: Path) -> None:
     assert first.name == again.name
 
 
+@pytest.mark.costly
 def test_clean_model_is_hunted_without_bit_flips(wavetank) -> None:
     """That breaks ordinary invariants, and rightly so."""
     done = wavetank(

@@ -11,6 +11,7 @@ pytestmark = pytest.mark.slow
 SHORT = "--plain", "--steps", "300", "--no-save"
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("arguments", "reason"),
     [
@@ -25,11 +26,13 @@ def test_a_hunt_of_impossible_faults_is_undecided(wavetank, arguments, reason):
     assert reason in done.stdout and "UNDECIDED" in done.stdout
 
 
+@pytest.mark.costly
 def test_the_json_report_has_the_reason(wavetank):
     done = wavetank("hunt", "--model", "kube", "--faults", "reconnect", "--format", "json", *SHORT)
     assert json.loads(done.stdout)["untested"].startswith("reconnect could never happen")
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("faults", ["--faults reconnect,crash_node", "reconnect=1"])
 def test_one_possible_fault_decides_and_the_others_give_a_warning(wavetank, faults):
     done = wavetank("hunt", "--model", "kube", *faults.split(), *SHORT)
@@ -56,6 +59,7 @@ def test_a_setting_that_allows_no_action_gives_a_warning(wavetank):
     assert "raft.reads=2 has no effect" in done.stderr and "snapshots" not in done.stderr
 
 
+@pytest.mark.costly
 def test_an_invariant_of_another_model_gives_a_warning(wavetank, tmp_path):
     (tmp_path / "mine.py").write_text(
         "from wavetank import always\n"

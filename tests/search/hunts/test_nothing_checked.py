@@ -80,6 +80,7 @@ def test_applicable_extension_file_gets_no_warning(wavetank, example, options):
     assert "nothing in it" not in done.stderr
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("jobs", ["1", "2"])
 def test_an_invariant_that_no_configuration_needs_is_undecided(with_file, jobs):
     done = with_file(NEVER_NEEDED, *RAFT, "--invariant", "for_seven", "--jobs", jobs)
@@ -102,6 +103,7 @@ def test_a_model_without_invariants_or_steps_is_undecided(with_file, text, why):
     assert json.loads(done.stdout)["untested"] == why
 
 
+@pytest.mark.costly
 def test_a_refinement_that_covers_no_step_is_undecided(wavetank):
     options = ("--plain", "--steps", "100", "--seed", "1", "--no-save")
     done = wavetank("hunt", "--model", "full", "--invariant", "refines_replicas", *options)

@@ -64,7 +64,7 @@ def test_a_converged_start_is_no_violation(model):
     assert request.carry_out().traces == ()
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_full_starts_converged_without_a_false_alarm():
     request = HuntRequest.of(model="full", budget="60", plain=True, restrictions=Restrictions(True))
     assert request.config.kube.warm_up

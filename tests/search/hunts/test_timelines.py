@@ -93,12 +93,14 @@ def test_the_effect_of_a_node_crash_is_found_with_any_seed(project, seed):
     assert violated_invariants(report) == ["two_pods_are_ready"]
 
 
+@pytest.mark.costly
 def test_check_finds_the_effect_of_a_node_crash(project):
     assert violated_invariants(project("check", READY, *CRASH, "--steps", "500")) == [
         "two_pods_are_ready"
     ]
 
 
+@pytest.mark.costly
 def test_one_replica_misses_the_deadline_also_in_replay(project, wavetank):
     report = project("hunt", ANSWERS, *CRASH, "--steps", "500", replicas=1)
     assert violated_invariants(report) == ["web_answers"]
@@ -106,6 +108,7 @@ def test_one_replica_misses_the_deadline_also_in_replay(project, wavetank):
     assert "and the limit is 90 s" in replayed.stdout
 
 
+@pytest.mark.costly
 def test_two_spread_replicas_meet_the_deadline_and_report_coverage(project):
     report = project("hunt", ANSWERS, *CRASH, "--steps", "1200")
     assert not violated_invariants(report)
@@ -115,6 +118,7 @@ def test_two_spread_replicas_meet_the_deadline_and_report_coverage(project):
     assert report["own_targets_missed"] == ["nine_pods"]
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("driver", ["walk", "machine"])
 def test_a_rollout_of_a_good_image_ends_in_time(project, driver):
     claim = ROLLOUT.replace("EXCUSED", "wanted in cluster.config.bad_images")
@@ -122,12 +126,14 @@ def test_a_rollout_of_a_good_image_ends_in_time(project, driver):
     assert not violated_invariants(report) and report["actions"]["roll_out"]
 
 
+@pytest.mark.costly
 @pytest.mark.usefixtures("no_shrinking")
 def test_rollout_of_a_bad_image_misses_the_deadline(project):
     report = project("hunt", ROLLOUT.replace("EXCUSED", "False"), *ROLL, "--steps", "1000")
     assert violated_invariants(report) == ["a_rollout_ends"]
 
 
+@pytest.mark.costly
 @pytest.mark.usefixtures("no_shrinking")
 def test_rollout_blocked_by_a_quota_misses_the_deadline(project):
     claim = ROLLOUT.replace("EXCUSED", "wanted in cluster.config.bad_images")
@@ -164,6 +170,7 @@ class InlinePool:
         self.results.clear()
 
 
+@pytest.mark.costly
 def test_pooled_and_sequential_tasks_continue_the_same_search(tmp_path, monkeypatch):
     (tmp_path / "app.yaml").write_text(APP.replace("REPLICAS", "1"))
     monkeypatch.setattr(parallel, "MAX_TASK_STEPS", 200)

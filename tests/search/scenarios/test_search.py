@@ -52,7 +52,7 @@ def test_the_tasks_of_a_parallel_hunt_share_out_all_seeds():
     assert set(one[: first + 50]) != set(other[: first + 50])
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("part", range(16))
 def test_the_shipped_seeds_hold_on_the_unmodified_model(part):
     search = ScenarioSearch(CHECKER, Random(0), is_reached=lambda target: True)
@@ -81,7 +81,7 @@ def test_a_seed_survives_its_file_format():
     assert Scenario.from_json(seed.to_json()).to_json() == seed.to_json()
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_bug_is_found_without_its_config_in_a_simplified_cluster():
     request = HuntRequest.of(defect="U120649", budget="20000")
     (trace,) = evolve(request, polishes=False).carry_out().traces

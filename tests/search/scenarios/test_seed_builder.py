@@ -38,7 +38,7 @@ def test_a_branch_follows_its_trunk_and_given_features_count_less(builder):
     assert [e for e, _ in builder.rank([branch, trunk, other], [b])] == [trunk, branch, other]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_variation_is_dropped_if_the_requests_change(builder):
     with record_condition_coverage(packages=PACKAGES) as probes:
         grower = builder.Grower(probes, 0, pytest.fail)
@@ -49,7 +49,7 @@ def test_a_variation_is_dropped_if_the_requests_change(builder):
             assert grower.keeps_purpose(plain, story, varied) == is_kept
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_build_resumes_and_keeps_a_written_seed_in_one_of_the_tiers(new_build, tmp_path):
     assert import_module("build_seed_corpus").main(new_build("--stages", "measure", "grow")) == 0
     new_build().write()

@@ -58,7 +58,7 @@ def test_a_machines_own_checks_see_no_snapshot():
         assert first_snapshot(False) and not first_snapshot(True)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("name", SNAPSHOTS)
 def test_a_snapshot_is_valid_and_holds(name):
     objects = build_cluster(SEEDS[name].recipe).config.running

@@ -16,6 +16,6 @@ def stored_states(limit):
     return sum(pool.size() for _, pool in walk._pools)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_limit_evicts_states():
     assert stored_states(10) < stored_states(None) / 2

@@ -55,7 +55,7 @@ def test_every_quoted_warning_exists():
     assert [each["warns"] for each in CAUSES if each.get("warns", "") not in texts] == []
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("name", [each for each in NAMES if each.startswith("fresh/")])
 def test_a_sample_of_each_fresh_recording_differs_only_as_listed(name):
     pytest.importorskip("cel", reason="pip install 'wavetank[cel]'")

@@ -76,7 +76,7 @@ def plain_model():
     return evolve(model, rules=(*model.rules, *client_rules(admission)))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_plain_test_matches_every_recorded_round_that_serve_matches():
     matched = 0
     worse = {}

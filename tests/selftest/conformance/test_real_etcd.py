@@ -49,7 +49,7 @@ def real() -> Iterator[Any]:
         yield server, client
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_model_responses_match_real_etcd(real: Any) -> None:
     from wavetank.selftest.conformance.etcd.differential import run_random_sequences
 
@@ -102,7 +102,7 @@ def test_unreproducible_difference_is_reported(real: Any, monkeypatch: pytest.Mo
     assert outcome.once[0].difference.words == "too late"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_known_difference_applies_only_before_its_fix_release() -> None:
     at_compaction = RELEASE_DIFFERENCES[0]
     assert at_compaction.is_in((3, 5, 17))

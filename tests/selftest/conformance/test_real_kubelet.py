@@ -24,7 +24,7 @@ def recorded_scenarios() -> dict[str, Any]:
     return {each["name"]: each for each in read_scenarios(RECORDED)}
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_sampled_short_scenarios_match_the_recording() -> None:
     for story in [each for each in recorded_scenarios().values() if each["seconds"] < 40][::2]:
         assert first_unexpected_difference(story, driven=False) == ""

@@ -19,7 +19,7 @@ LONG = ("all-addresses", "-families", "evict-crowded", "of-all-kinds")
 """Left to ``wavetank conform apiserver``."""
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("name", ["storage_1.34", "storage_1.20", "reads_1.34", "services_1.34"])
 def test_case_responses_match_the_recording(name: str) -> None:
     for sequence in read_recording(RECORDED / f"{name}.jsonl.gz"):

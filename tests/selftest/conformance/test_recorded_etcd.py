@@ -13,7 +13,7 @@ from wavetank.selftest.conformance.json_lines import read_json_lines, recording_
 RECORDED = Path(__file__).parent / "etcd" / "etcd_3.5.1.jsonl.gz"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_model_agrees_and_a_wrong_one_does_not() -> None:
     sequences = list(islice(read_sequences(RECORDED), 12))
     assert not any(map(first_difference, sequences))

@@ -14,7 +14,7 @@ from wavetank.selftest.conformance.kubernetes.replay import replay_sequence
 RECORDED = Path(__file__).with_name("recorded")
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("cases", ["patches", "apply", "custom", "admission", "updates"])
 def test_patch_responses_match_the_recording(cases: str) -> None:
     if cases == "custom":

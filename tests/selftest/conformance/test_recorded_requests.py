@@ -57,7 +57,7 @@ def test_http_responses_match_in_process_responses() -> None:
     assert {"create", "watch"} <= {outcome.verb for outcome in outcomes}
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @skip_unless_exists(PUBLIC)
 def test_all_sequences_match_their_recordings() -> None:
     outcomes = [each for sequence in read_recording(PUBLIC) for each in replay_sequence(sequence)]

@@ -14,7 +14,7 @@ from wavetank.selftest.conformance.scenes.script import bundled_scenes, read_sce
 RECORDING = ROOT / "tests/selftest/conformance/recorded/scenes_1.34.jsonl.gz"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_only_the_listed_scenes_differ() -> None:
     known = {name for name, _ in listed_differences("scenes_1.34")}
     for scene in read_scenes(RECORDING):

@@ -27,6 +27,7 @@ def stories() -> dict:
     return {s["name"].partition("-")[0]: s | {"rounds": s["rounds"][:12]} for s in every}
 
 
+@pytest.mark.costly
 def test_model_matches_the_recorded_scenarios(stories: dict) -> None:
     assert {theme: found for theme, s in stories.items() if (found := first_difference(s))} == {}
 
@@ -46,11 +47,13 @@ def test_invalid_or_differing_scenario_is_reported(
     assert said in "".join(capsys.readouterr())
 
 
+@pytest.mark.costly
 def test_webhooks_are_called_and_clients_warned_as_by_a_real_server() -> None:
     for sequence in read_recording(RECORDED / "requests_1.34.jsonl.gz"):
         if sequence.name.startswith(("webhooks", "warnings-31-1")):
             assert all(each.agrees for each in replay_sequence(sequence, RELEASES["1.34"]))
 
 
+@pytest.mark.costly
 def test_infrastructure_scenarios_match_the_recording() -> None:
     assert unexpected_differences("infrastructure_1.34", every=10) == []

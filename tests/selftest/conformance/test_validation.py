@@ -64,7 +64,7 @@ def test_a_wrong_decision_is_reported_with_its_mutation(tmp_path, capsys):
     assert "Service-1, step 1: metadata.name = 'Not Good'" in capsys.readouterr().out
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_sixth_of_the_recording_differs_only_as_listed():
     assert unexpected_differences(RECORDING, every=6) == []
 

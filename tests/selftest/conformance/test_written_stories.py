@@ -44,7 +44,7 @@ def test_invalid_scenario_step_is_reported(tmp_path: Path, story: str, said: str
         read_script(tmp_path / "mine.yaml")
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_workload_scenarios_match_the_recording() -> None:
     """Every tenth story; `wavetank conform cluster` asks all."""
     stories = list(read_scenarios(HERE / "recorded/workloads_1.34.jsonl.gz"))[::10]

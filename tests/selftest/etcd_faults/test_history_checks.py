@@ -130,7 +130,7 @@ def untimed_run(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(run, "RECOVERY_TIMEOUT", HANG_SECONDS)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("untimed_run")
 def test_a_real_cluster_keeps_its_promises(wavetank: Callable[..., Any], tmp_path: Path) -> None:
     # No kill: now and then that does make a member of 3.5.1 lose a write.

@@ -141,7 +141,7 @@ def test_the_tests_of_a_file_are_those_that_import_it() -> None:
     )
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_recording_kills_a_mutant_only_if_the_clean_model_matches_it(tmp_path: Path) -> None:
     every = sample_mutations(find_model_files(["model/controllers/pdb_status.py"]), None, seed=0)
     wrong = next(each for each in every if each.kind == "max or min")
@@ -163,7 +163,7 @@ def test_recording_kills_a_mutant_only_if_the_clean_model_matches_it(tmp_path: P
     assert verdicts[elsewhere.id] == MutantVerdict("", ran=False)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_interrupted_mutation_run_resumes_from_the_cache(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -203,7 +203,7 @@ def test_surviving_mutant_is_shown_as_a_diff(
     assert "(it changed no behaviour)" in said and "--- model/scheduler/score_formulas.py" in said
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_truncated_cache_line_is_reevaluated(tmp_path: Path) -> None:
     """And what is written after it can be read."""
     kept, case = tmp_path / "kept.jsonl", MutationTestRequest("tests", tmp_path)
@@ -215,7 +215,7 @@ def test_truncated_cache_line_is_reevaluated(tmp_path: Path) -> None:
     assert len(VerdictCache(kept).known) == 1
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_cached_verdict_is_invalidated_by_a_code_change(tmp_path: Path) -> None:
     kept, case = tmp_path / "kept.jsonl", MutationTestRequest("tests", tmp_path)
     mistake = generate_mutations("model/fits.py", FITS)[0]

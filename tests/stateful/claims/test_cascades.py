@@ -12,7 +12,7 @@ from wavetank import Behaviour
 from wavetank.stateful import KubeMachine, requests_succeed
 from wavetank.stateful.pass_warnings import NothingTested
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.costly
 
 
 @pytest.fixture

@@ -97,6 +97,7 @@ def start():
     return Quiet().state.clock
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("declare", [with_method, with_function])
 @pytest.mark.parametrize("name", CONDITIONS)
 @pytest.mark.parametrize("is_overdue", [True, False])

@@ -63,7 +63,7 @@ def failing(lines):
     return re.findall(r"^  default/(\S+):", "\n".join(lines), re.MULTILINE)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_lists_all_failing_services_and_the_same_from_the_database(tmp_path):
     documents = [*app("cart", 1), *app("db", 1), *app("web"), *UNJUDGED[:1]]
     machine = machine_with(tmp_path, documents, requests_succeed("*", allow_partial=True))
@@ -77,7 +77,7 @@ def test_lists_all_failing_services_and_the_same_from_the_database(tmp_path):
     assert failure_list(machine, database) == lines
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_lists_a_service_that_fails_only_when_packed(tmp_path):
     claim = requests_succeed("*", allow_partial=True)
     machine = machine_with(tmp_path, [*app("db", 1), *app("web")], claim, vary=["placement"])
@@ -99,7 +99,7 @@ def test_another_failing_invariant_does_not_hide_services(tmp_path):
     assert any("ended early, at a failure of nodes_are_ready" in each for each in lines)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_pass_counts_the_checked_and_names_the_others(tmp_path):
     claim = requests_succeed("default/*", within=90, exclude=["d?"])
     run(machine_with(tmp_path, [*app("db", 1), *app("web"), *UNJUDGED], claim, "stays_reachable"))
@@ -153,7 +153,7 @@ def test_each_service_has_its_own_deadline(tmp_path, tank_simulation):
         cluster.run_for(30)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_own_invariant_for_each_workload(tmp_path):
     @invariant()
     @for_each("Deployment", exclude=["cart"])
@@ -167,7 +167,7 @@ def test_own_invariant_for_each_workload(tmp_path):
     assert failing(lines) == ["db", "queue"]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("seed", range(2))
 @pytest.mark.parametrize(
     ("base", "lag"), [(KubeMachine, None), (KubeMachine, 2), (NetworkMachine, None)]
@@ -245,7 +245,7 @@ def test_pods_of_a_lost_node_cause_no_further_request(tmp_path, tank_simulation,
     assert changes.advance(evolve(plane, clock=plane.clock + 10)) == set()
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_list_ends_once_every_service_has_failed(tmp_path):
     documents = [*app("cart", replicas=1), *app("mail", replicas=1)]
     claim = requests_succeed("*", allow_partial=True)
@@ -298,7 +298,7 @@ def test_a_pattern_leaves_out_an_unused_port(tmp_path, target, routed, is_left_o
     assert bool(claim._failures(state, "default/web")) != is_left_out
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_container_that_serves_the_port_is_blamed(tmp_path):
     documents = app()
     containers = documents[0]["spec"]["template"]["spec"]["containers"]
@@ -308,7 +308,7 @@ def test_the_container_that_serves_the_port_is_blamed(tmp_path):
     assert "container web serves port 8080, and its preStop hook has no sleep" in cause
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_an_outage_that_ends_with_the_endpoint_lag_suggests_within(tmp_path):
     documents = app(sleep=0)
     claim = requests_succeed("web", allow_partial=True)

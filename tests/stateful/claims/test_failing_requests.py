@@ -46,7 +46,7 @@ PATHS = [
 ]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(("service", "paths"), PATHS)
 def test_rollout_needs_a_pre_stop_hook_that_outlasts_the_lag(start, service, paths):
     config = timing(opens_after=3, ports=(8080,))
@@ -84,7 +84,7 @@ def test_crashed_node_fails_some_requests_until_it_is_not_ready(start, lag):
     assert causes(cluster) == set()
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_full_model_has_the_query(tank_simulation):
     cluster = tank_simulation(machine=FullMachine, config=FullConfig(kube=timing()))
     assert causes(cluster) == set()
@@ -216,7 +216,7 @@ def test_policy_applies_to_the_calling_pod(start):
     assert causes(cluster, needs={"web": ["cart"]}) == {("call from default/web", "denied")}
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("stops_in", "seconds", "is_cut"),
     [(0, 3, False), (0, 4, True), (20, 23, False), (None, 29, True)],
@@ -227,7 +227,7 @@ def test_connection_must_end_before_the_pod_exits(start, stops_in, seconds, is_c
     assert causes_during_rollout(cluster, connection_seconds=seconds) == expected
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_query_agrees_with_the_requests_of_the_network_model(start):
     ports = [{"port": 80, "targetPort": 8080, "nodePort": 30080}]
     documents = [*app(sleep=1, probe=False, type="NodePort", ports=ports), ingress()]

@@ -64,6 +64,7 @@ def overload_twice(cluster, pause):
         cluster.run_for(seconds)
 
 
+@pytest.mark.costly
 def test_only_a_relief_that_lasts_restarts_the_deadline(start):
     overload_twice(start(), pause=1)
     with pytest.raises(AssertionError, match="the limit is 5 s"):

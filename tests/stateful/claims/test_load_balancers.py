@@ -159,7 +159,7 @@ def draining(tmp_path, documents):
     return Drains
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_machine_names_the_delay_and_outlasts_it(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     trace = counterexample(draining(tmp_path, balanced(10, grace=30)))
@@ -171,7 +171,7 @@ def test_a_machine_names_the_delay_and_outlasts_it(tmp_path, monkeypatch):
     assert "a preStop sleep of 35 s and a grace period of 60 s" in text
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("no_margins")
 def test_a_classic_aws_load_balancer_outlasts_a_hook_that_suits_the_others(tmp_path):
     machine = draining(tmp_path, on_aws(balanced(35), internal="true"))
@@ -180,6 +180,6 @@ def test_a_classic_aws_load_balancer_outlasts_a_hook_that_suits_the_others(tmp_p
     assert "its health checks take 60 s to drop a node" in "\n".join(lines)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_pass_names_the_range(tmp_path):
     assert "load balancer 0 to 30 s" in run_test(draining(tmp_path, balanced(35)))

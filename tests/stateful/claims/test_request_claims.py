@@ -31,7 +31,7 @@ def release_machine(path, claim, **options):
     return type("Release", (Release,), options)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_rollout_fails_without_pre_stop_and_passes_with_it(tmp_path):
     claim = requests_succeed("web")
     with pytest.raises(AssertionError, match=r"requests to web fail:\n.*which has stopped"):
@@ -42,7 +42,7 @@ def test_rollout_fails_without_pre_stop_and_passes_with_it(tmp_path):
     assert "available" in machine.own_names()
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_recreate_outage_is_timed(tmp_path):
     path = write(tmp_path, app(strategy="Recreate"))
     with pytest.raises(AssertionError, match=r"the limit is 10 s\nrequests to web fail"):
@@ -129,7 +129,7 @@ def test_claim_needs_a_cluster():
         run(Group)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_rolling_update_does_not_fit_into_one_endpoint_update(tmp_path):
     workload, service = app(replicas=3, sleep=0)
     del workload["spec"]["strategy"]
@@ -137,7 +137,7 @@ def test_rolling_update_does_not_fit_into_one_endpoint_update(tmp_path):
     run(release_machine(path, requests_succeed("web", allow_partial=True), config=None))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_last_old_pod_can_still_exit_before_its_replacement_is_an_endpoint(tmp_path):
     path = write(tmp_path, app(replicas=1, sleep=0))
     machine = release_machine(path, requests_succeed("web", allow_partial=True), config=None)
@@ -145,7 +145,7 @@ def test_last_old_pod_can_still_exit_before_its_replacement_is_an_endpoint(tmp_p
         run(machine, max_examples=24)  # enough to reach the order with a late EndpointSlice
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_random_runs_leave_one_node_schedulable(tmp_path):
     cordoned = set()
 

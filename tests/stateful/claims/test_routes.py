@@ -152,6 +152,7 @@ def test_a_pod_on_a_missing_node_loses_its_endpoint_at_the_next_sync(start, serv
     assert has_endpoint() is is_kept
 
 
+@pytest.mark.costly
 def test_a_zone_without_pods_borrows_an_endpoint(start):
     deployment, service = app(replicas=3)
     documents = [deployment, annotated(service, {MODE: "Auto"}), *nodes(*"aaab")]

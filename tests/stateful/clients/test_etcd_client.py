@@ -58,6 +58,7 @@ def test_a_transaction_takes_one_branch_and_may_nest_lists(etcd):
     assert etcd.txn(success=[DeleteRange("a", "z")]).replies[0].deleted == 2
 
 
+@pytest.mark.costly
 def test_a_ttl_is_within_the_bounds_of_etcd(etcd):
     assert etcd.lease_grant(1).ttl == 2
     assert etcd.lease_grant(10**10).error == "etcdserver: too large lease TTL"

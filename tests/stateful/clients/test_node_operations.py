@@ -74,6 +74,7 @@ def test_add_node_copies_a_node(tank_simulation, app):
     assert name in hosts(cluster, "agent")
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     "machine, surge",
     [
@@ -150,6 +151,7 @@ def test_a_lost_zone_stays_down_until_it_is_healed(tank_simulation, app):
     assert cluster.run_until(lambda: len(hosts(cluster, "agent")) == 4, within=60)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     "options, action",
     [
@@ -174,6 +176,7 @@ def test_timelines_try_each_by_name(app, tmp_path, options, action):
     assert replay(saved).outcome == "same"
 
 
+@pytest.mark.costly
 def test_a_budget_survives_upgrades_in_timelines_and_random_runs(app, monkeypatch):
     whole_search_for(monkeypatch, rules=3 * 20)
     probe = '"web:v1", readinessProbe: {tcpSocket: {port: 80}}'

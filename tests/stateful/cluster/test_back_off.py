@@ -47,6 +47,7 @@ def test_each_work_queue_belongs_to_a_built_in_controller():
     assert [built_in_controller(name).name for name in WORK_QUEUES] == list(WORK_QUEUES)
 
 
+@pytest.mark.costly
 def test_converge_waits_for_a_retry_unless_it_has_a_deadline(start):
     cluster = exceed_quota(start, 700)
     raise_quota(cluster)
@@ -63,10 +64,12 @@ def test_a_retry_that_would_fail_again_is_neither_awaited_nor_blamed(start):
     assert "back-off" not in causes(cluster)
 
 
+@pytest.mark.costly
 def test_the_recovery_phase_waits_for_the_longest_back_off(start):
     raise_quota(exceed_quota(start, 1320, machine=Recovers))
 
 
+@pytest.mark.costly
 def test_converge_waits_for_each_back_off_of_a_rollout(start):
     surging = {"rollingUpdate": {"maxSurge": 1, "maxUnavailable": 1}}
     web = workload(replicas=3, strategy=surging)
@@ -150,6 +153,7 @@ def test_overlapping_syncs_violate_no_built_in_invariant(start, kind):
     assert "used a second worker" in describe_plain_run("test", cluster)
 
 
+@pytest.mark.costly
 def test_workers_wait_for_a_slow_disk_together(start):
     topology = ControlPlaneConfig(hosts=1)
     cluster = start(

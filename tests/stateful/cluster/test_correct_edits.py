@@ -52,6 +52,7 @@ def test_a_daemon_pod_that_has_ended_is_deleted_although_it_is_ready(start):
     assert second.metadata.uid not in {each.metadata.uid for each in cluster.state.objects("Pod")}
 
 
+@pytest.mark.costly
 def test_deployments_that_compare_their_hashes_roll_out(start):
     spread = """
       topologySpreadConstraints:
@@ -147,6 +148,7 @@ def test_a_kubelet_replaces_the_status_that_a_user_writes(start):
     assert all(restored[name] == status[name] for name in forged)
 
 
+@pytest.mark.costly
 def test_endpoints_list_a_pod_that_has_an_address_but_no_node(start):
     cluster = start(SERVICE, deployment(replicas=1))
     assert cluster.kubectl.cordon("n1") and cluster.kubectl.cordon("n2")
@@ -172,6 +174,7 @@ def test_a_deleted_object_is_recognized_after_an_edit_has_changed_the_informers(
     assert cluster.kubectl.last_error.code == 404
 
 
+@pytest.mark.costly
 def test_an_old_and_a_new_pod_may_share_the_address_of_their_node(start):
     web = deployment(replicas=3, pod="\n      hostNetwork: true")
     slow = {image: Behaviour(opens_after=4, stops_in=8) for image in ("web:v1", "web:v2")}

@@ -5,7 +5,7 @@ import pytest
 from tests.stateful.apps import run_test
 from wavetank.stateful import FullMachine, KubeMachine, NetworkMachine, RunbookMachine
 
-pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("error")]
+pytestmark = [pytest.mark.costly, pytest.mark.filterwarnings("error")]
 
 APP = """
 apiVersion: v1

@@ -40,7 +40,7 @@ def serving(cluster):
     return len(cluster.state.serving_pods("web"))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     "machine", [KubeMachine, pytest.param(FullMachine, marks=pytest.mark.slow)]
 )
@@ -65,7 +65,7 @@ def test_a_pool_stops_at_its_maximum(simulate_documents):
     assert (len(node_names(cluster)), serving(cluster)) == (2, 4)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_no_node_is_added_for_a_pod_that_would_not_fit_beside_its_daemons(simulate_documents):
     agent = with_resources(AGENT, "requests: {cpu: 500m}")
     large = with_resources(deployment(replicas=0), "requests: {cpu: 1600m}")
@@ -194,7 +194,7 @@ def test_critical_pods_stop_after_the_others(simulate_documents):
     assert not cluster.state.serving_pods("agent")
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.filterwarnings("ignore:.*nothing reads the cluster")
 @pytest.mark.parametrize("durations", [{}, {"startup": 1, "shutdown": 3}])
 def test_a_shutdown_keeps_the_invariants_of_the_kubelet(app, durations):
@@ -234,21 +234,21 @@ def reclaim(app):
     return machine
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_search_puts_replicas_on_different_spot_nodes(reclaim):
     nodes = node("n1"), node("n2"), node("n3", GKE), node("n4", GKE)
     trace = counterexample(reclaim(deployment(spread=True), *nodes))
     assert "all 2 replicas were on spot nodes (n3, n4)" in cause_of(trace)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_budget_saves_replicas_that_can_move_during_a_drain(reclaim):
     budget = BUDGET.replace("minAvailable: 2", "minAvailable: 1")
     nodes = node("n1", KARPENTER), node("n2", KARPENTER), ON_DEMAND
     assert "get 120 s of notice, and are drained" in run_test(reclaim(WEB, budget, *nodes))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("most", "limits", "cause"),
     [
@@ -277,7 +277,7 @@ def test_the_cause_says_why_no_node_comes(app, tmp_path, most, limits, cause):
     assert read_trace(save_trace(trace, tmp_path)).config == trace.config
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("spot", "other", "pod", "fix"),
     [
@@ -291,7 +291,7 @@ def test_the_fix_keeps_a_replica_off_spot_nodes(reclaim, spot, other, pod, fix):
     assert fix_of(reclaim(WEB + pod, *nodes))[0] == f"Deployment web: {fix}"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_headroom_is_the_fix_for_a_pod_that_cannot_wait_for_a_node(app):
     web = with_resources(deployment(replicas=1), "requests: {cpu: 1500m}")
 

@@ -37,7 +37,7 @@ def test_a_pickle_without_the_field_loads():
     assert evolve(metadata).resource_version == ""
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("registries")
 @pytest.mark.parametrize("machine", [KubeMachine, FullMachine])
 def test_no_cache_keeps_the_version_of_an_equal_object(tank_simulation, tmp_path, machine):

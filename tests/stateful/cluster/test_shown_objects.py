@@ -93,6 +93,7 @@ def test_a_json_patch_appends_to_the_default_tolerations(cluster):
     assert last.key == "gpu"
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("machine", [KubeMachine, FullMachine])
 def test_unused_storage_is_gone_when_its_deletion_returns(tank_simulation, tmp_path, machine):
     kubectl = tank_simulation(write(tmp_path, SERVICE), machine=machine).kubectl

@@ -11,8 +11,6 @@ from wavetank.search.assumptions.assumptions import Assumptions
 from wavetank.search.timelines.tasks import Part
 from wavetank.stateful import FullMachine, procedure
 
-slow = pytest.mark.slow
-
 
 @pytest.fixture
 def resize(app):
@@ -38,7 +36,7 @@ def resize(app):
     return machine
 
 
-@slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("before", "after", "needed"), [(0, 2, "start-up 30 s"), (2, 0, "shutdown 30 s")]
 )
@@ -51,13 +49,13 @@ def test_waiting_for_the_first_pod_is_refuted(resize, before, after, needed):
     assert machine.replay_trace(loaded).outcome == "same"
 
 
-@slow
+@pytest.mark.costly
 def test_waiting_for_all_pods_passes(resize):
     summary = run_test(resize(0, 2, lambda count: count == 2), examples=5)
     assert "with one slow pod or host (2 of 2 choices)" in summary
 
 
-@slow
+@pytest.mark.costly
 def test_any_of_the_hosts_may_be_the_slow_one(monkeypatch):
     monkeypatch.setitem(SHARES, Part.DELAYS, 0)  # a delay between the two calls does the same
 

@@ -17,6 +17,7 @@ pytestmark = [
 ]
 
 
+@pytest.mark.costly
 @pytest.mark.filterwarnings("ignore:pod-rate-limit")  # each rejected pod is replaced at once
 def test_a_raised_allocatable_makes_no_room(start):
     cluster = start(small.node("n1", cpu="1"), workload(replicas=0), check_model=True)

@@ -64,6 +64,7 @@ class Election(Etcd):
         assert len(self.leaders) <= 1
 
 
+@pytest.mark.costly
 def test_a_leader_that_ignores_timeouts_leads_beside_the_next(monkeypatch):
     limit_search(monkeypatch, 20_000)
     trace = counterexample(Election)
@@ -109,6 +110,7 @@ class Hosted(FullMachine):
 QUICK_OR_SLOW = {(True, 0), (False, 1), (False, 30)}
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("base", "call", "expected"),
     [
@@ -122,6 +124,7 @@ def test_a_call_of_each_client_times_out_and_takes_time(base, call, expected):
     assert outcomes(call, base) == expected
 
 
+@pytest.mark.costly
 def test_the_clients_of_a_control_plane_time_out_too():
     found = defaultdict(set)
 
@@ -145,6 +148,7 @@ def test_the_clients_of_a_control_plane_time_out_too():
     assert found == {"api_client": {1, 30}, "etcdctl": {5}, "hosts": {1, 30}}
 
 
+@pytest.mark.costly
 def test_a_short_cut_off_can_fail_a_request_quickly():
     def go(self):
         assert all(self.concurrently(lambda: self.kubectl.create(config_map("a")), cut_off=5))
@@ -179,6 +183,7 @@ def test_a_call_with_a_longer_timeout_hangs_until_the_network_returns():
     assert found == {(True, 0), (True, 7)}
 
 
+@pytest.mark.costly
 def test_a_write_can_take_effect_although_its_reply_is_cut_off():
     def go(self):
         (reply,) = self.concurrently(lambda: self.etcd_client().put("a", "1"), cut_off=30)
@@ -206,6 +211,7 @@ def test_a_watch_gets_its_events_only_afterwards():
     assert found == {(True, True), (False, True)}
 
 
+@pytest.mark.costly
 def test_it_covers_the_background_functions_of_one_client_only():
     found = set()
 

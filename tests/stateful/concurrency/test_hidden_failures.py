@@ -80,6 +80,7 @@ RETRIES = [
 ]
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("name", RETRIES)
 def test_an_assertion_that_is_retried_until_it_holds_is_no_failure(catcher, name):
     def client():
@@ -88,6 +89,7 @@ def test_an_assertion_that_is_retried_until_it_holds_is_no_failure(catcher, name
     in_client(client)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("name", RETRIES)
 def test_the_caller_of_a_retry_can_expect_it_to_give_up(library, name):
     def client():
@@ -199,6 +201,7 @@ def test_a_subclass_can_be_caught_by_its_name():
     once(go)
 
 
+@pytest.mark.costly
 def test_a_librarys_own_assertion_is_not_the_users(library):
     in_client(library.checking_itself)
     in_client(lambda: catching.once(lambda: library.validate(None)))
@@ -213,6 +216,7 @@ def test_an_assertion_that_a_library_converts_reaches_the_caller(library):
     in_client(client)
 
 
+@pytest.mark.costly
 def test_an_assertion_in_a_helper_of_another_file_is_a_claim():
     class Idle(Etcd):
         @invariant()
@@ -296,6 +300,7 @@ def test_a_cancelled_task_is_no_failure():
     in_loop(main)
 
 
+@pytest.mark.costly
 def test_a_librarys_dead_task_gives_a_warning():
     async def main():
         await asyncio.wait([asyncio.create_task(asyncio.sleep("long"))])
@@ -309,6 +314,7 @@ def test_a_librarys_dead_task_gives_a_warning():
         summary_of(go)
 
 
+@pytest.mark.costly
 def test_a_stopped_client_fails_only_by_a_dead_task_that_it_could_not_have_awaited():
     async def keeps():
         task = asyncio.create_task(dies())
@@ -330,6 +336,7 @@ def test_a_stopped_client_fails_only_by_a_dead_task_that_it_could_not_have_await
         once(lambda self: self.concurrently(forgets, stop_after=2))
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("function", [dies, asserts])
 def test_a_kill_before_a_task_is_awaited_is_no_failure(function):
     def go(self):

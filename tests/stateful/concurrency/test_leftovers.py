@@ -178,6 +178,7 @@ def test_the_kept_names_of_uvloop_are_real_after_the_run(monkeypatch):
 # Event loops.
 
 
+@pytest.mark.costly
 @anywhere
 def test_a_loop_works_in_runs_and_outside(made):
     async def back_off(seconds):
@@ -220,6 +221,7 @@ def run_in(pool, function, *arguments):
     return pool.submit(function, *arguments).result()
 
 
+@pytest.mark.costly
 @anywhere
 @pytest.mark.parametrize("kind", [ThreadPoolExecutor, ThreadPool])
 def test_a_pool_works_in_runs_and_outside(made, kind):
@@ -240,6 +242,7 @@ def test_a_pool_works_after_a_job_has_ended_the_run():
         assert run_in(pool, len, "abc") == 3
 
 
+@pytest.mark.costly
 def test_shutting_down_an_older_pool_waits_for_the_jobs_of_the_run():
     def use():
         with pool:
@@ -355,6 +358,7 @@ def run_without_closing(work):
     asyncio.new_event_loop().run_until_complete(work)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("run", [asyncio.run, run_without_closing])
 def test_the_coroutines_of_a_stopped_client_end_silently_with_its_run(run, late_reports):
     tasks = []
@@ -379,6 +383,7 @@ def test_the_coroutines_of_a_stopped_client_end_silently_with_its_run(run, late_
     assert late_reports == []
 
 
+@pytest.mark.costly
 def test_a_client_with_too_many_tasks_leaves_no_coroutine_unawaited(late_reports):
     async def spawn():
         while True:

@@ -22,6 +22,7 @@ def test_a_lock_from_the_import_excludes_other_clients(lock):
     assert "complete" in summary_of(go)
 
 
+@pytest.mark.costly
 def test_a_client_may_take_its_reentrant_lock_again():
     def go(self):
         lock = threading.RLock()
@@ -38,6 +39,7 @@ def test_a_client_may_take_its_reentrant_lock_again():
     assert "complete" in summary_of(go)
 
 
+@pytest.mark.costly
 def test_a_deadlock_fails_with_its_lines():
     first = threading.Lock()
     second = threading.RLock()

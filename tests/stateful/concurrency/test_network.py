@@ -31,6 +31,7 @@ def followers(machine):
 # Timeouts.
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     "call",
     [
@@ -66,6 +67,7 @@ def test_a_background_function_goes_on_while_a_request_hangs():
     assert replays(trace, go, Kube, lost_replies=True)
 
 
+@pytest.mark.costly
 def test_others_go_on_while_requests_wait_for_a_control_plane(tank_simulation, monkeypatch):
     ticks = []
     errors = []
@@ -114,6 +116,7 @@ class Recorder(Kube):
         assert not self.state.get("ConfigMap", "a") or self.is_recorded
 
 
+@pytest.mark.costly
 def test_an_invariant_that_reads_the_model_waits_for_a_call_that_times_out():
     def alone(self):
         self.write()
@@ -150,6 +153,7 @@ def put_if_unchanged(self, value):
     return written and written.succeeded
 
 
+@pytest.mark.costly
 def test_a_write_that_timed_out_overwrites_later_ones():
     def go(self):
         write_twice(put, 1, self)
@@ -160,6 +164,7 @@ def test_a_write_that_timed_out_overwrites_later_ones():
     assert replays(trace, go, lost_replies=True)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(("write", "wait"), [(put_if_unchanged, 1), (put, 31)])
 def test_a_conditional_write_or_a_long_wait_is_safe(write, wait):
     def go(self):
@@ -168,6 +173,7 @@ def test_a_conditional_write_or_a_long_wait_is_safe(write, wait):
     assert "writes that arrive up to 30 s after their timeout" in summary_of(go, lost_replies=True)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("is_conditional", [False, True])
 def test_a_late_patch_needs_a_resource_version(is_conditional):
     def write(self, value):
@@ -194,6 +200,7 @@ def test_a_late_patch_needs_a_resource_version(is_conditional):
         assert replays(trace, go, Kube, lost_replies=True)
 
 
+@pytest.mark.costly
 def test_a_write_can_be_late_after_a_slow_failure_and_if_it_would_be_rejected_now():
     def go(self):
         if not self.kubectl.create(config_map("lock")):
@@ -207,6 +214,7 @@ def test_a_write_can_be_late_after_a_slow_failure_and_if_it_would_be_rejected_no
     assert interruptions(failure_of(go, Kube, lost_replies=True)) == ["lost request", "late write"]
 
 
+@pytest.mark.costly
 def test_kubectl_sends_no_late_write_if_it_has_nothing_to_change():
     def go(self):
         self.kubectl.uncordon("n1")
@@ -281,6 +289,7 @@ def test_a_plain_rule_fails_on_a_stale_read():
     assert interruptions(counterexample(Reader)) == ["lagging follower"]
 
 
+@pytest.mark.costly
 def test_a_lag_is_combined_with_another_order_of_clients():
     def go(self):
         def read():
@@ -295,6 +304,7 @@ def test_a_lag_is_combined_with_another_order_of_clients():
     assert replays(trace, go)
 
 
+@pytest.mark.costly
 def test_a_pass_names_a_lag_that_only_another_order_has():
     def go(self):
         etcd = self.etcd_client()
@@ -313,6 +323,7 @@ def test_a_client_without_an_endpoint_can_read_from_a_follower(is_pinned, counts
     assert reads_after_a_write(read) == counts
 
 
+@pytest.mark.costly
 def test_a_follower_can_lack_the_end_of_a_lease():
     def go(self):
         etcd = self.etcd_client()
@@ -339,6 +350,7 @@ def follow(self, *, resume, from_last):
     assert response.events
 
 
+@pytest.mark.costly
 def test_a_watch_that_does_not_resume_can_break():
     def go(self):
         follow(self, resume=False, from_last=False)
@@ -350,6 +362,7 @@ def test_a_watch_that_does_not_resume_can_break():
     assert "held" in summary_of(go)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("resume", [False, True])
 def test_a_watch_that_goes_on_from_its_revision_misses_nothing(resume):
     def go(self):
@@ -358,6 +371,7 @@ def test_a_watch_that_goes_on_from_its_revision_misses_nothing(resume):
     assert ("broken watches" in summary_of(go, lost_replies=True)) is not resume
 
 
+@pytest.mark.costly
 def test_a_follower_whose_answers_are_lost_gets_the_first_write():
     def go(self):
         member = followers(self)[0]

@@ -34,6 +34,7 @@ def readings():
     return random_values(), uuid.uuid1(), time.monotonic(), time.time_ns(), datetime.now()
 
 
+@pytest.mark.costly
 def test_imports_logs_and_real_threads_leave_the_values_as_they_are(tmp_path, monkeypatch, caplog):
     source = "import time, uuid\nAT_IMPORT = time.time(), time.monotonic(), uuid.uuid4()"
     (tmp_path / "late_reader.py").write_text(source)
@@ -161,6 +162,7 @@ def test_finished_futures_of_threads_have_one_order():
     assert once(go) == once(go)
 
 
+@pytest.mark.costly
 def test_the_summary_names_what_threads_and_clients_leave_out():
     def with_thread(self):
         with futures.ThreadPoolExecutor() as pool:

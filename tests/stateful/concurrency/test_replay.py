@@ -67,6 +67,7 @@ def oversold():
     return trace
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     "edits", [{"ttl": 30}, {"poll": 10}, {"ttl": 130, "poll": 70}, {"ttl": 9, "earlier_writes": 1}]
 )
@@ -74,10 +75,12 @@ def test_other_times_do_not_repair_an_unfenced_lock(monkeypatch, oversold, edits
     assert outcome_after(monkeypatch, Tickets, oversold, **edits) == "same"
 
 
+@pytest.mark.costly
 def test_a_fence_does(monkeypatch, oversold):
     assert outcome_after(monkeypatch, Tickets, oversold, is_fenced=True) == "holds"
 
 
+@pytest.mark.costly
 def test_a_replay_that_ends_at_its_limit_is_undecided(monkeypatch, oversold):
     monkeypatch.setattr("wavetank.stateful.traces.call_variants.MAX_RUNS", 3)
     monkeypatch.setattr(Tickets, "is_fenced", True)
@@ -112,6 +115,7 @@ class Window(Etcd):
         self.concurrently(self.look, self.operate_door, **self.options)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("event", "options"), [("pause", {}), ("cut off", {"pause": 0, "cut_off": 60})]
 )
@@ -123,6 +127,7 @@ def test_an_absence_gets_the_shorter_lengths_too(monkeypatch, event, options):
         assert outcome_after(monkeypatch, Window, trace, **edits) == "same", edits
 
 
+@pytest.mark.costly
 def test_an_interruption_moves_to_the_end_of_a_long_client(monkeypatch):
     class Late(Etcd):
         earlier_calls = 0
@@ -150,6 +155,7 @@ def test_an_interruption_moves_to_the_end_of_a_long_client(monkeypatch):
     assert outcome_after(monkeypatch, Late, trace, earlier_calls=102) == "same"
 
 
+@pytest.mark.costly
 def test_a_cut_off_is_tried_with_requests_that_hang_and_that_fail(monkeypatch):
     class Patient(Kube):
         longest = 40
@@ -180,6 +186,7 @@ def test_a_lost_reply_gets_the_present_length_of_its_hang(monkeypatch):
     assert outcome_after(monkeypatch, machine, trace, timeout=6) == "same"
 
 
+@pytest.mark.costly
 def test_one_delay_stands_for_delays_between_all_calls(monkeypatch):
     class Slow(Etcd):
         patience = 1

@@ -11,7 +11,7 @@ from tests.stateful.concurrency.test_replay import outcome_after, saved_trace
 from wavetank.etcd import Compare, Put
 from wavetank.stateful import procedure
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.costly
 
 
 class Counter(Etcd):

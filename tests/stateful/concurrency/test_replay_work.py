@@ -9,7 +9,7 @@ from tests.stateful.concurrency.test_replay import outcome_after, saved_trace
 from wavetank.stateful import procedure
 from wavetank.stateful.traces import call_variants
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.costly
 
 
 class Election(Etcd):

@@ -31,6 +31,7 @@ from wavetank.stateful.calls.concurrency import blocking
 pytestmark = pytest.mark.slow
 
 
+@pytest.mark.costly
 def test_results_are_in_the_order_of_the_arguments():
     def go(self):
         def nap(seconds):
@@ -215,6 +216,7 @@ def test_a_client_that_spins_lets_the_others_and_time_go_on():
     assert once(go) == 3
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("wait", [lambda: None, lambda: time.sleep(0.5)], ids=["spin", "sleep"])
 def test_a_deadlock_names_the_waiting_clients(wait):
     def go(self):
@@ -230,6 +232,7 @@ def test_a_deadlock_names_the_waiting_clients(wait):
     assert brief(trace, "Cause").endswith("a time limit with within=")
 
 
+@pytest.mark.costly
 def test_a_long_loop_that_ends_is_no_deadlock():
     def go(self):
         def poll():
@@ -249,6 +252,7 @@ def test_a_long_loop_that_ends_is_no_deadlock():
     assert once(go) == 20
 
 
+@pytest.mark.costly
 def test_a_real_wait_is_an_error_that_names_the_line(monkeypatch):
     def client():
         try:

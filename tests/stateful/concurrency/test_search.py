@@ -53,6 +53,7 @@ def reloaded(trace):
     return load_trace(dump_trace(trace), "trace.json", to_view=True)
 
 
+@pytest.mark.costly
 def test_a_lost_update_needs_one_switch_and_its_trace_passes_once_repaired():
     machine = machine_of(count_twice)
     trace = reloaded(counterexample(machine))
@@ -68,6 +69,7 @@ def test_a_lost_update_needs_one_switch_and_its_trace_passes_once_repaired():
     assert machine.replay_trace(trace).outcome == "holds"
 
 
+@pytest.mark.costly
 def test_a_pass_says_what_it_has_covered():
     summary = summary_of(count_twice, Repaired)
     assert re.search(r"complete: all \d+ schedules of go with at most \d interr", summary)
@@ -92,6 +94,7 @@ def order_of_writes(self, keys):
     return "".join(key for _, key in sorted(zip(revisions, keys, strict=True)))
 
 
+@pytest.mark.costly
 def test_a_complete_search_has_every_order_of_the_clients(monkeypatch):
     limit_search(monkeypatch, 20_000)
     orders = []
@@ -112,6 +115,7 @@ def test_an_order_needs_no_interruption_and_replays():
     assert machine.replay_trace(trace).outcome == "same"
 
 
+@pytest.mark.costly
 def test_clients_that_wake_together_run_in_either_order():
     def go(self):
         log = []
@@ -127,6 +131,7 @@ def test_clients_that_wake_together_run_in_either_order():
     assert interruptions(failure_of(go)) == ["turn"]
 
 
+@pytest.mark.costly
 def test_equal_clients_swap_only_if_their_results_are_used():
     def use(self):
         first, second = self.concurrently(*[partial(write, self, "a")] * 2)
@@ -139,6 +144,7 @@ def test_equal_clients_swap_only_if_their_results_are_used():
     assert "complete: " in summary_of(discard)
 
 
+@pytest.mark.costly
 def test_too_many_orders_are_sampled_and_some_are_random(monkeypatch):
     def go(self):
         order = order_of_writes(self, "abcdefgh")
@@ -155,6 +161,7 @@ def test_too_many_orders_are_sampled_and_some_are_random(monkeypatch):
     assert set(interruptions(trace)) == {"turn"}
 
 
+@pytest.mark.costly
 def test_every_switch_is_tried_before_the_first_pause():
     clocks = []
 
@@ -166,6 +173,7 @@ def test_every_switch_is_tried_before_the_first_pause():
     assert clocks[:6] == [0, 0, 0, 0, 0, 120]
 
 
+@pytest.mark.costly
 def test_the_ends_and_listed_values_of_arguments_get_an_interruption():
     def go(self, mode, size):
         is_racy = mode == "c" and size > 900
@@ -223,6 +231,7 @@ class Locked(Etcd):
         self.concurrently(partial(self.work, "a"), partial(self.work, "b"), pause=self.pause)
 
 
+@pytest.mark.costly
 def test_a_pause_stops_the_keep_alive_and_ends_while_the_next_holder_works(monkeypatch):
     limit_search(monkeypatch, 50_000)
     trace = counterexample(Locked)
@@ -244,6 +253,7 @@ def test_a_pause_stops_the_keep_alive_and_ends_while_the_next_holder_works(monke
     assert Locked.replay_trace(reloaded(trace)).outcome == "holds"
 
 
+@pytest.mark.costly
 def test_a_pause_outlasts_a_timeout_and_a_result_is_shown_when_it_arrives():
     def go(self, pause):
         etcd = self.etcd_client()
@@ -267,6 +277,7 @@ def test_a_pause_outlasts_a_timeout_and_a_result_is_shown_when_it_arrives():
     assert "fence" not in brief(trace, "Cause")
 
 
+@pytest.mark.costly
 def test_a_read_of_the_state_is_a_switch_point_in_any_order_of_the_clients():
     def go(self):
         self.kubectl.create(config_map("pointer", to="old"))
@@ -343,6 +354,7 @@ def test_a_late_write_is_combined_with_another_order():
     ]
 
 
+@pytest.mark.costly
 def test_a_pause_outlasts_a_lease_of_kubernetes():
     lease = {"apiVersion": "coordination.k8s.io/v1", "kind": "Lease", "metadata": {"name": "a"}}
 

@@ -113,6 +113,7 @@ async def add_twice(address):
     await asyncio.gather(add_async(address), add_async(address))
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("client", [add, add_async])
 def test_a_lost_update_is_found_with_the_clients_lines(reserved, client):
     def go(self):
@@ -183,6 +184,7 @@ def library_with_an_assertion(tmp_path, monkeypatch):
     monkeypatch.setitem(sys.modules, library.__name__, library)
 
 
+@pytest.mark.costly
 @pytest.mark.filterwarnings("error")
 @pytest.mark.usefixtures("library_with_an_assertion")
 def test_the_finalizers_of_an_ended_client_send_nothing(reserved):
@@ -207,6 +209,7 @@ def test_the_finalizers_of_an_ended_client_send_nothing(reserved):
     assert not locks  # a finalizer would otherwise run in a later test, with real sockets
 
 
+@pytest.mark.costly
 @pytest.mark.filterwarnings("error")
 def test_a_socket_that_a_run_leaves_open_is_freed_without_a_warning(reserved):
     def go(self):
@@ -222,6 +225,7 @@ def test_a_socket_that_a_run_leaves_open_is_freed_without_a_warning(reserved):
     assert len(sockets) <= 1
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("module", "name", "high"),
     [(runtime, "CONNECTION_COST", 20_000), (peers, "BYTES_PER_STEP", 0.0001)],
@@ -287,6 +291,7 @@ def test_a_coroutine_that_spins_lets_time_pass():
     assert once(go) == [None]
 
 
+@pytest.mark.costly
 def test_a_loop_that_only_sleeps_never_finishes():
     async def tick():
         while True:
@@ -339,6 +344,7 @@ def test_a_client_cannot_use_an_earlier_connection_or_catch_the_refusal(mock):
         once(go)
 
 
+@pytest.mark.costly
 def test_a_procedure_is_guarded_with_and_without_a_simulated_server(mock, reserved):
     with pytest.raises(BadInput, match="the procedure connects to"):
         once(lambda self: get(mock))

@@ -135,6 +135,7 @@ def test_a_client_does_not_wait_for_a_librarys_thread_that_waits_for_work():
     assert once(go) < 1
 
 
+@pytest.mark.costly
 def test_a_real_wait_in_the_standard_library_names_the_line_that_started_the_thread(monkeypatch):
     def go(self):
         threading.Thread(target=os.read, args=(os.pipe()[0], 1)).start()
@@ -177,6 +178,7 @@ def test_a_client_can_use_hypothesis_and_sets_no_signal_handler():
     assert signal.getsignal(signal.SIGTERM) == before
 
 
+@pytest.mark.costly
 def test_a_modules_pool_serves_each_client_each_run_and_the_code_after_the_test():
     def go(self):
         def client(key):
@@ -224,6 +226,7 @@ def test_no_timeout_expires_while_a_child_process_works_on_the_result(where):
     assert once(where(go)) == 1
 
 
+@pytest.mark.costly
 @pytest.mark.filterwarnings("ignore:.*fork:DeprecationWarning")
 def test_a_pool_of_processes_answers_in_each_run():
     def go(self):
@@ -264,6 +267,7 @@ def test_a_real_thread_can_wait_on_a_future_of_the_procedure_beyond_its_end(real
     assert job.result(30) == "done"
 
 
+@pytest.mark.costly
 def test_a_wait_in_vain_takes_no_real_time_from_a_later_test(real_pool):
     def reply_to(work):
         replies = queue.Queue()
@@ -277,6 +281,7 @@ def test_a_wait_in_vain_takes_no_real_time_from_a_later_test(real_pool):
     assert once(lambda self: reply_to(lambda replies: replies.put(slowly("a")))) == "a"
 
 
+@pytest.mark.costly
 @pytest.mark.usefixtures("real_pool")
 def test_the_wait_for_real_threads_does_not_count_as_blocking(monkeypatch):
     monkeypatch.setattr(blocking, "MAX_BLOCKED_SECONDS", blocking.TICK_SECONDS)
@@ -336,7 +341,7 @@ class Worker:
 WORKER = Worker()
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("clients", [1, 2])
 def test_each_client_starts_the_thread_of_a_module_itself(clients):
     def go(self):
@@ -388,6 +393,7 @@ def test_the_warning_about_a_librarys_thread_names_its_exception_and_line():
         summary_of(go)
 
 
+@pytest.mark.costly
 @everywhere
 @pytest.mark.parametrize("has_heart", [False, True])
 def test_a_wait_that_nothing_ends_fails_with_its_line(where, has_heart):
@@ -403,6 +409,7 @@ def test_a_wait_that_nothing_ends_fails_with_its_line(where, has_heart):
     assert f"blocks forever at test_threads.py:{line}" in " ".join(failure_of(where(go)).evidence)
 
 
+@pytest.mark.costly
 def test_a_procedure_that_spins_until_its_thread_acts_is_an_error(monkeypatch):
     def go(self):
         thread = start(partial(time.sleep, 1))
@@ -436,6 +443,7 @@ def test_stop_after_ends_the_clients_that_have_not_returned():
     assert once(go) == ([None, None, 7], 25, "3")
 
 
+@pytest.mark.costly
 def test_a_killed_procedure_loses_its_threads():
     def go(self):
         def overwrite():

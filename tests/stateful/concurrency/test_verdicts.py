@@ -36,6 +36,7 @@ def add_one_replica(self):
     self.concurrently(add, add, pause=0)
 
 
+@pytest.mark.costly
 def test_an_invariant_sees_what_the_controllers_make_of_a_race():
     class Bounded(Kube):
         most = 100
@@ -94,6 +95,7 @@ class SharedFile(Etcd):
         assert len(self.open) <= 1
 
 
+@pytest.mark.costly
 def test_an_invariant_of_own_variables_is_checked_while_a_call_is_in_flight(monkeypatch):
     trace = brief_counterexample(SharedFile)
     assert interruptions(trace) == ["switch"]
@@ -128,6 +130,7 @@ def test_an_invariant_that_reads_the_model_only_later_waits_for_the_call():
     assert "complete: all" in summary_of(go, Counted)
 
 
+@pytest.mark.costly
 def test_unchecked_also_holds_for_an_invariant_of_own_variables():
     class Excused(SharedFile):
         @procedure

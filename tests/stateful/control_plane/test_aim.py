@@ -54,6 +54,7 @@ def test_disturbances_rank_by_the_roles_that_they_hit(tank_simulation):
     assert set(map(rank, misses)) == {0}
 
 
+@pytest.mark.costly
 @pytest.mark.usefixtures("no_margins")
 def test_a_second_crash_hits_the_new_leader_among_the_first_pairs(played, whole_search):
     trace = counterexample(TwoCrashes)
@@ -61,12 +62,14 @@ def test_a_second_crash_hits_the_new_leader_among_the_first_pairs(played, whole_
     assert 0 < sum(stage is SearchStage.PAIRS for stage, _ in played) <= 3
 
 
+@pytest.mark.costly
 @pytest.mark.usefixtures("no_margins", "only_climb", "whole_search")
 def test_the_climb_prolongs_an_election():
     trace = counterexample(TwoCrashes)
     assert sum(isinstance(each, CrashHost) for each in trace.actions) == 2
 
 
+@pytest.mark.costly
 def test_the_main_pairs_begin_before_the_other_timings(played):
     class Deletes(KubeMachine):
         start_converged = True

@@ -38,6 +38,7 @@ class WaitingReboot(SleepingReboot):
         assert self.hosts.wait_until_ready(host)
 
 
+@pytest.mark.costly
 @pytest.mark.usefixtures("no_margins")
 def test_a_fixed_sleep_is_refuted_by_a_slow_boot():
     cause = cause_of(counterexample(SleepingReboot))
@@ -46,6 +47,7 @@ def test_a_fixed_sleep_is_refuted_by_a_slow_boot():
     assert "usual remedy" not in cause
 
 
+@pytest.mark.costly
 def test_a_boot_that_ends_before_the_fault_is_no_margin():
     class RemoveFirst(ThreeHosts):
         faults = {"crash_host": 1}
@@ -61,6 +63,7 @@ def test_a_boot_that_ends_before_the_fault_is_no_margin():
     assert "boots in under" not in report
 
 
+@pytest.mark.costly
 def test_waiting_for_readiness_passes_with_both_ends():
     summary = run_test(WaitingReboot)
     assert "all 2 corners of the durations (shortest or longest boot)" in summary
@@ -97,6 +100,7 @@ def test_a_boot_inside_another_call_counts():
     assert "a host's boot 180 s" in run_test(Indirect)
 
 
+@pytest.mark.costly
 @pytest.mark.usefixtures("no_margins")
 def test_a_crash_during_a_reboot_loses_the_quorum():
     class WithCrash(ThreeHosts):
@@ -112,6 +116,7 @@ def test_a_crash_during_a_reboot_loses_the_quorum():
     assert "is booting" in cause and "has no power" in cause
 
 
+@pytest.mark.costly
 @pytest.mark.usefixtures("no_margins")
 def test_a_failed_wait_has_a_cause():
     class Impatient(ThreeHosts):
@@ -126,6 +131,7 @@ def test_a_failed_wait_has_a_cause():
     assert "after 60 s, host cp1 is booting" in cause and "which takes 180 s" in cause
 
 
+@pytest.mark.costly
 @pytest.mark.usefixtures("no_margins")
 def test_a_fault_of_your_own_can_crash_hosts():
     @frozen

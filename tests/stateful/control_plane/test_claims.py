@@ -71,6 +71,7 @@ def failure_within(cluster, seconds):
     return str(raised.value)
 
 
+@pytest.mark.costly
 def test_an_election_counts_to_the_second(full):
     def crash_leader(limit):
         cluster = full()
@@ -88,6 +89,7 @@ def test_an_election_counts_to_the_second(full):
     )
 
 
+@pytest.mark.costly
 def test_a_takeover_counts_to_the_second(full):
     def crash_holder(limit):
         cluster = full(closes_connections=True)
@@ -141,6 +143,7 @@ def test_writes_fail_exactly_if_no_api_server_completes_one(full, topology, faul
     assert any(calls) == (not reason) == (not obstacle) and obstacle in reason
 
 
+@pytest.mark.costly
 def test_a_full_database_stops_writes_until_it_is_repaired(full):
     cluster = full(quota="300Ki")
     client = cluster.api_client("cp1")
@@ -164,6 +167,7 @@ def test_disarming_does_not_help_a_database_that_is_still_full(full):
     assert "has reached its quota" in why_writes_fail(cluster.state.plane)
 
 
+@pytest.mark.costly
 def test_a_webhook_that_hangs_on_leases_stops_only_reconciliation(full):
     cluster = full("lease_webhook.yaml")
     cluster.claim(writes_succeed(within=0))
@@ -255,6 +259,7 @@ def test_a_planned_outage_is_not_counted(full):
     assert "false for 4 s" in failure_within(cluster, 4)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("bump", [0, 1000])
 def test_a_restore_loses_the_writes_since_its_snapshot(full, bump):
     cluster = full()
@@ -274,6 +279,7 @@ def test_a_restore_loses_the_writes_since_its_snapshot(full, bump):
     ]
 
 
+@pytest.mark.costly
 def test_a_restore_may_lose_a_write_that_was_never_acknowledged(full):
     cluster = full()
     cluster.claim(no_acknowledged_write_is_lost())
@@ -291,6 +297,7 @@ def test_a_restore_may_lose_a_write_that_was_never_acknowledged(full):
         cluster.etcdctl.snapshot_restore(snapshot, bump_revision=2000)
 
 
+@pytest.mark.costly
 def test_a_correct_etcd_loses_nothing_in_crashes(full):
     cluster = full()
     cluster.claim(no_acknowledged_write_is_lost())
@@ -309,6 +316,7 @@ def test_a_restore_of_the_atomic_store_loses_writes(kube):
         cluster.claim(no_acknowledged_write_is_lost())
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(("bug", "hosts"), [("E2", 1), ("R3", 3), (None, 3)])
 def test_an_acknowledgement_before_the_sync_loses_the_write(kube, bug, hosts):
     class Buggy(FullMachine):

@@ -12,6 +12,7 @@ UNHEALTHY = "etcdserver: unhealthy cluster"
 NO_SPACE = "etcdserver: mvcc: database space exceeded"
 
 
+@pytest.mark.costly
 def test_a_dead_member_must_be_removed_before_its_replacement_is_added(full):
     cluster = full()
     etcdctl = cluster.etcdctl
@@ -30,6 +31,7 @@ def test_a_dead_member_must_be_removed_before_its_replacement_is_added(full):
     assert waiting.wait()
 
 
+@pytest.mark.costly
 def test_a_learner_joins_is_promoted_and_leaves(full):
     cluster = full(etcd="external")
     etcdctl = cluster.etcdctl
@@ -48,6 +50,7 @@ def test_a_learner_joins_is_promoted_and_leaves(full):
     assert holder(cluster) == "cp1" and scales(cluster, within=0)
 
 
+@pytest.mark.costly
 def test_a_second_member_that_does_not_start_costs_the_quorum(full):
     cluster = full(hosts=1)
     assert cluster.etcdctl.member_add(start=False)
@@ -69,6 +72,7 @@ def test_moving_the_leader_takes_no_time(full):
     assert cluster.state.clock == start
 
 
+@pytest.mark.costly
 def test_removing_the_leader_of_stacked_etcd_moves_the_leases(full):
     cluster = full()
     assert cluster.etcdctl.member_remove(1)
@@ -76,6 +80,7 @@ def test_removing_the_leader_of_stacked_etcd_moves_the_leases(full):
     assert scales(cluster)
 
 
+@pytest.mark.costly
 def test_a_full_database_needs_compaction_defragmentation_and_disarming(full):
     cluster = full(quota="1Mi")
     client, etcdctl = cluster.api_client("cp1"), cluster.etcdctl
@@ -132,6 +137,7 @@ def test_restarting_the_api_servers_corrects_their_caches(full):
     assert client.list(cached=True).names == ("new",)
 
 
+@pytest.mark.costly
 def test_a_restore_recovers_from_the_loss_of_two_hosts(full):
     cluster = full()
     assert cluster.inject("crash_host", "cp1") and cluster.inject("crash_host", "cp2")
@@ -142,6 +148,7 @@ def test_a_restore_recovers_from_the_loss_of_two_hosts(full):
     assert cluster.state.host_of(1) == "cp3" and scales(cluster)
 
 
+@pytest.mark.costly
 def test_it_works_without_a_topology(tank_simulation):
     cluster = tank_simulation("web.yaml", machine=FullMachine)
     assert cluster.etcdctl.member_remove(3).members == (1, 2)
@@ -165,6 +172,7 @@ def test_a_mistake_in_a_call_is_an_error(full, call, error):
         call(full().etcdctl)
 
 
+@pytest.mark.costly
 def test_a_restore_ends_the_faults_of_the_old_members(full):
     cluster = full()
     snapshot = cluster.etcdctl.snapshot_save()
@@ -174,6 +182,7 @@ def test_a_restore_ends_the_faults_of_the_old_members(full):
     assert scales(cluster)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("member", [1, 3])
 def test_the_cluster_converges_without_a_removed_member(tank_simulation, member):
     topology = ControlPlaneConfig(hosts=3)

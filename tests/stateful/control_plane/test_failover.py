@@ -19,6 +19,7 @@ def test_without_a_topology_any_member_may_crash(tank_simulation, member):
     assert scales(cluster, within=0)
 
 
+@pytest.mark.costly
 def test_without_a_topology_a_member_may_lose_its_peers(tank_simulation):
     config = FullConfig(raft=RaftConfig(spares=0, pre_vote=True, check_quorum=True))
     cluster = tank_simulation("web.yaml", machine=FullMachine, config=config)
@@ -43,9 +44,10 @@ class ThreeApiServers(KubeMachine):
         assert len(self.state.serving_pods("web")) == 2
 
 
-TestThreeApiServers = ThreeApiServers.TestCase
+TestThreeApiServers = pytest.mark.costly(ThreeApiServers.TestCase)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("hosts", [3, 5])
 def test_every_election_takes_one_or_two_seconds(full, hosts):
     cluster = full(hosts=hosts, etcd="external")
@@ -57,12 +59,14 @@ def test_every_election_takes_one_or_two_seconds(full, hosts):
     assert holder(cluster) == "cp1"
 
 
+@pytest.mark.costly
 def test_the_election_timeout_can_be_set(full):
     cluster = full(election_timeout=5, etcd="external")
     assert cluster.inject("crash", 1)
     assert 5 <= seconds_until(cluster, lambda state: state.leader() is not None) <= 10
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     "fault",
     [
@@ -95,6 +99,7 @@ def test_a_crashed_external_member_costs_no_lease(full, member):
     assert scales(cluster, within=0)
 
 
+@pytest.mark.costly
 def test_the_lease_times_can_be_set(full):
     cluster = full(lease_duration=137, renew_deadline=107, retry_period=26)
     assert cluster.inject("crash_api_server", "api-1")
@@ -102,6 +107,7 @@ def test_the_lease_times_can_be_set(full):
     assert seconds_until(cluster, lambda: holder(cluster) == "cp2") <= 30 + 2 * 26
 
 
+@pytest.mark.costly
 def test_a_cluster_with_short_leases_converges(full):
     cluster = full(lease_duration=4, renew_deadline=3, retry_period=1)
     assert cluster.inject("crash_host", "cp1")
@@ -122,6 +128,7 @@ def test_the_balancer_drops_a_server_and_takes_it_back(full, fault, seconds):
     assert seconds_until(cluster, server.is_in_rotation) <= 6
 
 
+@pytest.mark.costly
 def test_a_zone_with_two_of_three_hosts_takes_the_quorum_along(full):
     cluster = full(hosts={"cp1": "zone-a", "cp2": "zone-a", "cp3": "zone-b"})
     assert cluster.inject("lose_zone", "zone-a")
@@ -132,6 +139,7 @@ def test_a_zone_with_two_of_three_hosts_takes_the_quorum_along(full):
     assert scales(cluster)
 
 
+@pytest.mark.costly
 def test_five_hosts_survive_the_loss_of_two(full):
     cluster = full(hosts=5)
     assert cluster.inject("crash_host", "cp1") and cluster.inject("cut_host", "cp2")
@@ -139,6 +147,7 @@ def test_five_hosts_survive_the_loss_of_two(full):
     assert scales(cluster, within=0)
 
 
+@pytest.mark.costly
 def test_a_sole_host_loses_its_leases_with_its_member(full):
     cluster = full(hosts=1)
     assert cluster.inject("crash", 1)

@@ -31,6 +31,7 @@ def edited(module, function, old, new):
     )
 
 
+@pytest.mark.costly
 def test_an_api_server_that_stays_on_a_crashed_member_is_caught(checked):
     """The invariants that wait for every fault to be healed cannot see this."""
     with edited("cluster.etcd_endpoints", "endpoints_of", "return voters", "return voters[:1]"):
@@ -41,6 +42,7 @@ def test_an_api_server_that_stays_on_a_crashed_member_is_caught(checked):
     assert cluster.state.leader() == 2
 
 
+@pytest.mark.costly
 def test_members_that_never_campaign_are_caught(checked):
     cluster = checked(hosts=3)
     with edited("raft.group.clocks", "_why_not_tick", "if group.is_stalled(", "if bool("):
@@ -50,6 +52,7 @@ def test_members_that_never_campaign_are_caught(checked):
     assert cluster.state.leader() is None
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     "cuts",
     [[(1, 2)], [(2, 1)], [(1, 2), (1, 3)], [(2, 1), (3, 1)], [(1, 2), (3, 1)], [(1, 3), (2, 3)]],
@@ -71,6 +74,7 @@ def test_without_a_quorum_nothing_is_demanded(checked):
     assert cluster.state.leader() is None and len(cluster.state.ready_pods("web")) == 2
 
 
+@pytest.mark.costly
 def test_a_reachable_member_without_a_leader_is_excused(checked):
     cluster = checked(hosts=3, etcd="external")
     assert cluster.inject("isolate", 3)

@@ -85,6 +85,7 @@ def test_nodes_are_lost_if_the_controller_gets_no_events(tank_simulation):
     assert 50 <= seconds_until(cluster, not_ready) <= 60
 
 
+@pytest.mark.costly
 def test_a_controller_that_outlasts_a_lost_quorum_marks_the_nodes(full):
     cluster = full(lease_duration=137, renew_deadline=107, retry_period=26)
     assert cluster.inject("crash", 2) and cluster.inject("crash", 3)

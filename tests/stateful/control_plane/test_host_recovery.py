@@ -9,6 +9,7 @@ from wavetank.stateful.execution.recovery import end_run
 pytestmark = pytest.mark.slow
 
 
+@pytest.mark.costly
 def test_recovery_waits_for_a_slow_boot(tank_simulation):
     options = {"durations": {"boot": 200}, "check_model": True}
     cluster = tank_simulation(
@@ -19,6 +20,7 @@ def test_recovery_waits_for_a_slow_boot(tank_simulation):
     assert cluster.hosts.is_ready("cp1")
 
 
+@pytest.mark.costly
 def test_recovery_does_not_need_a_node_that_is_shut_down(tank_simulation):
     cluster = tank_simulation(
         ["web.yaml", "dump.yaml", "agents.yaml"], machine=FullMachine, check_model=True
@@ -36,6 +38,7 @@ def test_converge_waits_for_a_boot(full):
     assert cluster.hosts.is_ready("cp3")
 
 
+@pytest.mark.costly
 def test_recovery_does_not_need_an_api_server_whose_member_is_lost(tank_simulation):
     options = {"durations": {"boot": 0}, "check_model": True}
     cluster = tank_simulation(

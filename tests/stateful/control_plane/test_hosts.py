@@ -32,6 +32,7 @@ def leave(cluster, host, successor):
     assert cluster.hosts.remove(host)
 
 
+@pytest.mark.costly
 def test_a_roll_with_a_surge_host_replaces_every_host(full):
     cluster = full()
     cluster.claim(writes_succeed(within=5))
@@ -51,6 +52,7 @@ def test_a_roll_with_a_surge_host_replaces_every_host(full):
     assert cluster.converge() and not cluster.state.has_power("cp1")
 
 
+@pytest.mark.costly
 def test_a_joined_host_serves_only_once_its_member_votes(full):
     cluster = full()
     host = cluster.hosts.add(zone="zone-x").host
@@ -84,6 +86,7 @@ def test_member_add_creates_the_next_host(full):
     assert cluster.hosts.wait_until_ready("cp4", within=5)
 
 
+@pytest.mark.costly
 def test_a_sole_host_hands_over_to_a_second(full):
     cluster = full(hosts=1)
     leave(cluster, "cp1", join(cluster))
@@ -91,6 +94,7 @@ def test_a_sole_host_hands_over_to_a_second(full):
     assert holder(cluster) == "cp2" and scales(cluster)
 
 
+@pytest.mark.costly
 def test_external_etcd_has_hosts_of_both_roles(full):
     cluster = full(hosts=1, etcd="external", etcd_hosts=1)
     assert cluster.hosts.wait_until_ready(cluster.hosts.add().host)
@@ -101,6 +105,7 @@ def test_external_etcd_has_hosts_of_both_roles(full):
     assert scales(cluster)
 
 
+@pytest.mark.costly
 def test_a_reboot_takes_the_declared_time(tank_simulation):
     topology = ControlPlaneConfig(hosts=3)
     cluster = tank_simulation(machine=FullMachine, control_plane=topology, durations={"boot": 75})
@@ -143,6 +148,7 @@ def test_a_reinstalled_host_has_lost_its_member(full):
     assert cluster.hosts.wait_until_ready("cp3", within=10)
 
 
+@pytest.mark.costly
 def test_spare_members_limits_the_additions(full):
     cluster = full(hosts=1, spare_members=1)
     join(cluster)
@@ -150,6 +156,7 @@ def test_spare_members_limits_the_additions(full):
         cluster.etcdctl.member_add()
 
 
+@pytest.mark.costly
 def test_a_host_of_a_dump_takes_its_node_with_it(tank_simulation):
     cluster = tank_simulation(["web.yaml", "dump.yaml"], machine=FullMachine)
     assert cluster.hosts.reboot("m1")
@@ -164,6 +171,7 @@ def test_a_host_of_a_dump_takes_its_node_with_it(tank_simulation):
     assert cluster.hosts.names() == ("m1", "m3", "cp4") and scales(cluster)
 
 
+@pytest.mark.costly
 def test_replace_node_warns_of_a_host(tank_simulation):
     with pytest.warns(UserWarning, match=r"host \(m1, m2, m3\)"):
         cluster = tank_simulation(
@@ -175,6 +183,7 @@ def test_replace_node_warns_of_a_host(tank_simulation):
     assert len(warned) == 1
 
 
+@pytest.mark.costly
 def test_upgrade_nodes_leaves_out_the_hosts(tank_simulation):
     cluster = tank_simulation(["web.yaml", "dump.yaml"], machine=FullMachine)
     cluster.claim(writes_succeed(within=0))
@@ -190,6 +199,7 @@ def test_has_power_knows_nodes_in_every_model(tank_simulation):
         cluster.state.has_power("cp1")
 
 
+@pytest.mark.costly
 def test_a_trace_keeps_every_operation(full):
     cluster = full(spare_members=4)
     hosts = cluster.hosts
@@ -201,6 +211,7 @@ def test_a_trace_keeps_every_operation(full):
     assert (loaded.config, loaded.actions) == (trace.config, trace.actions)
 
 
+@pytest.mark.costly
 def test_mistakes_raise_an_error_with_the_fix(full, tank_simulation):
     hosts = full().hosts
     for call, message in [

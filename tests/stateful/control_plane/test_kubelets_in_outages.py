@@ -54,6 +54,7 @@ def sole_host(tank_simulation):
     return start
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     "fault", [("crash_host", "cp1"), ("pause_host", "cp1"), ("crash", 1)], ids=lambda f: f[0]
 )

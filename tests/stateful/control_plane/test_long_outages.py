@@ -33,6 +33,7 @@ def test_an_api_server_returns_when_its_back_off_ends(full, repair, returns):
     assert 0 <= repair + seconds_until(cluster, can_write) - returns <= 2
 
 
+@pytest.mark.costly
 def test_an_api_server_waits_longer_for_a_member_without_a_quorum(full):
     cluster = full(hosts=2)
     assert cluster.inject("crash", 2)
@@ -41,6 +42,7 @@ def test_an_api_server_waits_longer_for_a_member_without_a_quorum(full):
     assert 600 + seconds_until(cluster, lambda state: state.plane.servers["api-1"].cache) == 701
 
 
+@pytest.mark.costly
 def test_the_obstacle_names_the_back_off_and_converge_waits_for_it(full):
     cluster = lose_the_only_member(full, 565)
     end = cluster.state.clock - 565 + 861
@@ -82,6 +84,7 @@ def test_a_restore_can_restart_api_servers_that_back_off(full):
     assert seconds_until(cluster, can_write) <= 2
 
 
+@pytest.mark.costly
 def test_a_sole_leader_backs_off_after_it_has_lost_its_lease_again(full):
     cluster = full(hosts=1)
 
@@ -107,6 +110,7 @@ def test_a_restart_ends_a_stalled_watch(full):
     assert not cluster.heal()
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("fault", ["cut_host", "crash_host"])
 def test_a_watch_on_a_silent_member_lasts_until_its_keepalive(full, fault):
     cluster = full(etcd="external", etcd_leader="etcd2")
@@ -114,6 +118,7 @@ def test_a_watch_on_a_silent_member_lasts_until_its_keepalive(full, fault):
     assert seconds_until(cluster, lambda state: not why_controllers_stall(state.plane)) == 40
 
 
+@pytest.mark.costly
 def test_a_paused_external_member_costs_the_leases(full):
     """A recording has a stop of 54 s."""
     cluster = full(etcd="external")
@@ -131,6 +136,7 @@ def test_an_external_member_without_its_peers_stops_the_controllers_but_no_write
     assert seconds_until(cluster, lambda state: not why_controllers_stall(state.plane)) <= 20
 
 
+@pytest.mark.costly
 def test_a_restart_of_a_hosts_kubelet_resets_the_back_off(full):
     cluster = full(hosts=["n1"])
     assert cluster.inject("crash", 1)

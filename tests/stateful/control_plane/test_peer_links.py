@@ -23,6 +23,7 @@ def test_a_member_that_is_back_counts_after_five_seconds(full, fault, target, se
     assert cluster.etcdctl.member_remove(2)
 
 
+@pytest.mark.costly
 def test_a_new_voter_delays_the_next_addition(full):
     cluster = full(etcd="external")
     assert cluster.etcdctl.member_add()

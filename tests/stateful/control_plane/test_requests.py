@@ -36,6 +36,7 @@ def test_without_a_leader_a_write_waits_34_seconds_and_a_read_60(full):
     assert (read.wait().code, read.seconds) == (504, 60)
 
 
+@pytest.mark.costly
 def test_the_request_timeout_can_be_set(full):
     cluster = full(request_timeout=20)
     assert cluster.inject("crash", 2)
@@ -69,6 +70,7 @@ def test_a_paused_member_fails_writes_when_the_keepalive_ends(full):
     assert "keepalive ping failed to receive ACK within timeout" in call.message
 
 
+@pytest.mark.costly
 def test_a_cut_off_external_member_spoils_every_third_write_for_ten_seconds(full):
     cluster = full(etcd="external")
     assert cluster.inject("cut_host", "etcd3")
@@ -79,6 +81,7 @@ def test_a_cut_off_external_member_spoils_every_third_write_for_ten_seconds(full
     assert all(client.create(f"late-{n}").seconds == 0 for n in range(3))
 
 
+@pytest.mark.costly
 def test_caches_keep_answering_until_they_give_up_on_a_leaderless_member(full):
     cluster = full()
     survivor, other = cluster.api_client("cp1"), cluster.api_client("cp2")
@@ -99,6 +102,7 @@ def test_caches_keep_answering_until_they_give_up_on_a_leaderless_member(full):
     assert scales(cluster)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(("election_timeout", "survives"), [(1, False), (5, True)])
 def test_a_slow_leader_needs_a_longer_election_timeout(full, election_timeout, survives):
     cluster = full(election_timeout=election_timeout, lease_duration=60, renew_deadline=40)
@@ -108,6 +112,7 @@ def test_a_slow_leader_needs_a_longer_election_timeout(full, election_timeout, s
     assert is_deposed != survives
 
 
+@pytest.mark.costly
 def test_a_webhook_that_hangs_on_leases_stops_reconciliation_until_it_is_deleted(full):
     cluster = full("lease_webhook.yaml")
     assert cluster.kubectl.patch(WEBHOOK, HANGS)
@@ -136,6 +141,7 @@ def test_kubectl_returns_false_without_a_quorum_and_the_test_passes(full):
     assert len(cluster.state.ready_pods("web")) == 2
 
 
+@pytest.mark.costly
 def test_a_call_of_kubectl_that_has_returned_survives_the_leaders_crash(full):
     cluster = full()
     assert cluster.kubectl.scale("web", 3) and cluster.inject("crash_host", "cp1")

@@ -27,8 +27,6 @@ from wavetank.model.cluster.control_plane_health import why_writes_fail
 from wavetank.model.cluster.routes import route_obstacle
 from wavetank.stateful import FullMachine
 
-slow = pytest.mark.slow
-
 NODES = ("n1", "n2", "n3")
 IN_ORDER = {"n1": "cp1", "n2": "cp2", "n3": "cp3"}
 
@@ -42,7 +40,7 @@ def seconds_until_move(cluster, client):
     return seconds_until(cluster, lambda state: state.api_server_of(client) != server)
 
 
-@slow
+@pytest.mark.costly
 def test_the_kubelets_start_on_every_api_server_unless_routes_name_them(full):
     assert sorted(servers(full())) == ["api-1", "api-2", "api-3"]
     cluster = full(routes={"n1": "cp3", "n2": "api-3"})
@@ -51,7 +49,7 @@ def test_the_kubelets_start_on_every_api_server_unless_routes_name_them(full):
         cluster.state.api_server_of("n4")
 
 
-@slow
+@pytest.mark.costly
 def test_a_kubelet_stays_on_an_api_server_without_a_member_until_that_is_restarted(full):
     cluster = full(routes=IN_ORDER)
     start = cluster.state.clock
@@ -67,7 +65,7 @@ def test_a_kubelet_stays_on_an_api_server_without_a_member_until_that_is_restart
     assert 118 <= cluster.state.clock - start <= 125  # 121 s in the recording
 
 
-@slow
+@pytest.mark.costly
 def test_a_balancer_that_closes_connections_keeps_the_nodes_ready(full):
     cluster = full(routes="cp2", closes_connections=True)
     assert cluster.inject("crash", 2)
@@ -76,7 +74,7 @@ def test_a_balancer_that_closes_connections_keeps_the_nodes_ready(full):
     assert not cluster.run_until(not_ready, within=70)
 
 
-@slow
+@pytest.mark.costly
 def test_a_port_check_leaves_a_broken_api_server_in_the_rotation(full):
     cluster = full(routes=IN_ORDER, health_check="port", closes_connections=True)
     assert cluster.inject("crash", 2)
@@ -86,7 +84,7 @@ def test_a_port_check_leaves_a_broken_api_server_in_the_rotation(full):
     assert [each.server for each in calls if not each] == ["api-2"]
 
 
-@slow
+@pytest.mark.slow
 @pytest.mark.parametrize("fault", ["pause_host", "crash_host"])
 def test_a_kubelet_leaves_a_silent_host_before_its_grace_period_ends(full, fault):
     cluster = full(routes=IN_ORDER)
@@ -100,7 +98,7 @@ def test_a_kubelet_leaves_a_silent_host_before_its_grace_period_ends(full, fault
     assert "api-2" not in servers(cluster)
 
 
-@slow
+@pytest.mark.slow
 def test_a_kubelet_leaves_a_crashed_api_server_at_once_and_outlasts_a_short_pause(full):
     cluster = full(routes=IN_ORDER)
     assert cluster.inject("pause_host", "cp3")
@@ -111,7 +109,7 @@ def test_a_kubelet_leaves_a_crashed_api_server_at_once_and_outlasts_a_short_paus
     assert servers(cluster) == ["api-1", "api-1", "api-3"]
 
 
-@slow
+@pytest.mark.slow
 def test_a_restarted_kubelet_gets_an_api_server_in_the_rotation(full):
     cluster = full(routes=IN_ORDER)
     assert cluster.inject("crash", 2)
@@ -121,7 +119,7 @@ def test_a_restarted_kubelet_gets_an_api_server_in_the_rotation(full):
     assert cluster.state.api_server_of("n2") != "api-2"
 
 
-@slow
+@pytest.mark.costly
 def test_after_a_rolling_restart_no_kubelet_uses_the_last_host(full):
     cluster = full()
     for host in ("cp1", "cp2", "cp3"):
@@ -131,7 +129,7 @@ def test_after_a_rolling_restart_no_kubelet_uses_the_last_host(full):
     assert "api-3" not in servers(cluster)
 
 
-@slow
+@pytest.mark.slow
 def test_writes_fail_until_the_balancer_has_taken_an_api_server_back(full):
     cluster = full()
     assert cluster.inject("crash", 2) and cluster.inject("crash", 3)
@@ -142,7 +140,7 @@ def test_writes_fail_until_the_balancer_has_taken_an_api_server_back(full):
     assert seconds_until(cluster, lambda state: not why_writes_fail(state.plane)) == 4
 
 
-@slow
+@pytest.mark.costly
 def test_the_loss_of_a_fixed_host_stops_all_outside_clients(full):
     cluster = full(endpoint="host", endpoint_host="cp2")
     assert set(servers(cluster)) == {"api-2"}
@@ -156,7 +154,7 @@ def test_the_loss_of_a_fixed_host_stops_all_outside_clients(full):
     assert cluster.api_client("cp1").create("direct")
 
 
-@slow
+@pytest.mark.costly
 @pytest.mark.parametrize(("fault", "seconds"), [(("crash_host", "cp2"), 4), (("crash", 2), 30)])
 def test_a_virtual_ip_takes_its_clients_along_and_returns(full, fault, seconds):
     cluster = full(endpoint="virtual_ip", endpoint_host="cp2")
@@ -174,7 +172,7 @@ def reconcile_nothing(view, key):
     yield from ()
 
 
-@slow
+@pytest.mark.slow
 def test_a_users_controller_goes_through_the_kubernetes_service():
     model = kube_model([controller("operator", "ConfigMap", reconcile_nothing)])
     topology = ControlPlaneConfig(hosts=3, etcd="external", endpoint="host")
@@ -199,7 +197,7 @@ def test_a_users_controller_goes_through_the_kubernetes_service():
     assert run.state.api_server_of("n1") == "api-1"
 
 
-@slow
+@pytest.mark.costly
 def test_a_kubelet_on_a_host_uses_only_that_host(tank_simulation):
     config = ControlPlaneConfig(hosts=NODES, closes_connections=True)
     cluster = tank_simulation("web.yaml", machine=FullMachine, control_plane=config)
@@ -250,7 +248,7 @@ def test_a_pass_states_the_endpoint(options, words):
     assert words in "\n".join(describe_control_plane(with_control_plane(KubeConfig(), topology)))
 
 
-@slow
+@pytest.mark.costly
 def test_a_grace_period_of_40_seconds_ends_before_a_kubelet_leaves_a_silent_host(tank_simulation):
     config = FullConfig(kube=KubeConfig(flags=FrozenMap({"node-monitor-grace-period": 40})))
     topology = ControlPlaneConfig(hosts=3, routes=IN_ORDER)
@@ -275,7 +273,7 @@ def test_the_kubelets_of_hosts_do_not_crowd_the_others_onto_one_api_server():
     assert state.api_server_of("a-worker") != state.api_server_of("b-worker")
 
 
-@slow
+@pytest.mark.costly
 def test_no_heartbeat_is_skipped_until_a_kubelet_that_has_moved_reports_its_node_ready(full):
     cluster = full(routes={"n1": "cp3", "n2": "cp3", "n3": "cp1"})
     start = cluster.state.clock

@@ -50,6 +50,7 @@ def timelines_of(machine):
     return played, summary
 
 
+@pytest.mark.costly
 @pytest.mark.usefixtures("no_climb")
 def test_a_pass_covers_each_host_and_reports_its_margins(whole_search):
     class Survives(ThreeHosts):
@@ -66,6 +67,7 @@ def test_a_pass_covers_each_host_and_reports_its_margins(whole_search):
     assert_documented(summary)
 
 
+@pytest.mark.costly
 def test_margins_name_a_stop_that_does_not_end(whole_search):
     class SoleHost(ThreeHosts):
         control_plane = ControlPlaneConfig(hosts=1)
@@ -117,6 +119,7 @@ def test_spare_members_and_equal_crashes_are_no_targets(tank_simulation):
     assert targets()["Crash"] == 5
 
 
+@pytest.mark.costly
 @pytest.mark.usefixtures("no_margins")
 def test_a_zone_with_two_hosts_is_found(whole_search):
     class TwoZones(ThreeHosts):
@@ -129,6 +132,7 @@ def test_a_zone_with_two_hosts_is_found(whole_search):
     assert LoseZone("zone-b") in raised.value.wavetank_trace.actions
 
 
+@pytest.mark.costly
 @pytest.mark.usefixtures("no_margins")
 def test_a_pair_of_different_faults_is_found(whole_search):
     class Pair(ThreeHosts):
@@ -138,6 +142,7 @@ def test_a_pair_of_different_faults_is_found(whole_search):
     assert {"CrashHost", "PauseMember"} <= set(action_type_names(brief_counterexample(Pair)))
 
 
+@pytest.mark.costly
 @pytest.mark.usefixtures("no_margins")
 def test_a_restore_is_tried_after_later_writes(whole_search):
     class Restores(ThreeHosts):
@@ -149,6 +154,7 @@ def test_a_restore_is_tried_after_later_writes(whole_search):
     assert action_type_names(raised.value.wavetank_trace)[-1] == "RestoreSnapshot"
 
 
+@pytest.mark.costly
 def test_a_learner_is_promoted_after_it_has_joined(whole_search):
     class Grows(ThreeHosts):
         user_operations = ["member_add", "member_promote"]
@@ -159,6 +165,7 @@ def test_a_learner_is_promoted_after_it_has_joined(whole_search):
     assert "all 2 single disturbances" in summary
 
 
+@pytest.mark.costly
 def test_the_claims_need_no_manifests_and_no_hosts():
     class Bare(FullMachine):
         faults = {"crash": 1}
@@ -172,7 +179,7 @@ def test_the_claims_need_no_manifests_and_no_hosts():
     assert "cluster: the built-in example" in summary and "faults injected: crash" in summary
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("no_margins")
 def test_a_second_fault_begins_in_the_second_in_which_the_first_ends():
     class BackToBack(FullMachine):

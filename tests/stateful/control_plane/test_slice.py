@@ -112,6 +112,7 @@ def test_an_outage_near_the_limit_leaves_the_slice(three_hosts):
     assert raised.value.reads.everything == "has an outage near the limit of writes_resume"
 
 
+@pytest.mark.costly
 def test_a_pass_says_what_was_left_out():
     class Defragment(OneHost):
         @procedure
@@ -148,6 +149,7 @@ def test_a_handler_for_every_exception_does_not_keep_a_run_on_the_slice():
     assert "whole cluster, because the test reads an API server's cache" in run_test(Catches)
 
 
+@pytest.mark.costly
 def test_requests_of_a_procedure_without_claims_stay_on_the_slice(tmp_path):
     class Writes(RunbookMachine):
         control_plane = OneHost.control_plane

@@ -30,7 +30,7 @@ def test_a_stated_default_is_the_same_value():
     assert repr(RaftConfig(members=3)) == repr(RaftConfig())
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("config", "hosts", "members", "api_servers"),
     [

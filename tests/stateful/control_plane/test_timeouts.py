@@ -77,7 +77,7 @@ def test_a_pass_states_the_timeouts():
     assert "node-monitor-grace-period 20 s" in notes
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(("lease", "renew", "retry"), [(15, 10, 2), (137, 107, 26)])
 def test_late_standbys_reach_the_bound_of_client_go(full, lease, renew, retry):
     cluster = full(

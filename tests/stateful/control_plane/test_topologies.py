@@ -58,7 +58,7 @@ def test_stacked_etcd_needs_the_whole_stack(tank_simulation):
         tank_simulation("web.yaml", control_plane=ControlPlaneConfig(hosts=3))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_control_plane_nodes_of_a_dump_are_the_hosts(tank_simulation):
     cluster = tank_simulation(["web.yaml", "dump.yaml"], machine=FullMachine)
     topology = cluster.state.config.kube.control_plane
@@ -85,7 +85,7 @@ def test_kube_keeps_a_managed_control_plane_for_a_dump(tank_simulation):
     assert cluster.run_until(lambda state: len(state.objects("Pod")) == 3, within=0)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_trace_keeps_the_hosts_and_every_action(full):
     cluster = full(etcd="external", etcd_hosts={"e1": "a", "e2": "b", "e3": "c"}, quota="1Gi")
     snapshot = cluster.etcdctl.snapshot_save()
@@ -101,7 +101,7 @@ def test_a_trace_keeps_the_hosts_and_every_action(full):
     assert (loaded.config, loaded.actions) == (trace.config, trace.actions)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_chosen_number_of_members_outranks_the_nodes_of_a_dump(tank_simulation):
     config = FullConfig(raft=RaftConfig(members=5))
     cluster = tank_simulation(["web.yaml", "dump.yaml"], machine=FullMachine, config=config)
@@ -111,7 +111,7 @@ def test_a_chosen_number_of_members_outranks_the_nodes_of_a_dump(tank_simulation
         tank_simulation("web.yaml", machine=FullMachine, config=config, control_plane=topology)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_spare_server_is_no_target_and_no_endpoint(full):
     cluster = full()
     with pytest.raises(BadInput, match="etcd has no member 4; its members are 1, 2, 3"):

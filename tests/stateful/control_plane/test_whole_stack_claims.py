@@ -4,7 +4,7 @@ import pytest
 
 from tests.test_whole_stack import WholeStack
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.costly
 
 
 @pytest.mark.parametrize("cut", ["cp1", "cp2"])

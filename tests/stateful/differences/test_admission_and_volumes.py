@@ -94,6 +94,7 @@ def undecided_causes(cluster):
     return " ".join(each for each in causes_of(type(cluster)) if isinstance(each, Undecided))
 
 
+@pytest.mark.costly
 def test_an_overload_that_a_claim_would_notice(start, is_met):
     cluster = start(*cascade_apps.server(replicas=1), autoscaler(2))
     if is_met:

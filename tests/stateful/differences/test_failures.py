@@ -43,7 +43,7 @@ def test_accepted(tank_simulation):
 TITLE = "Difference from Kubernetes:"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("full_reports", ["", "1"])
 def test_a_report_begins_with_the_difference_and_keeps_its_trace(
     tmp_path, monkeypatch, wavetank, full_reports

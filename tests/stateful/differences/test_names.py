@@ -55,7 +55,7 @@ def test_a_cause_from_a_worker_keeps_its_name():
     assert cause.name == UNDECLARED_OVERLOAD.name
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("configured", "option", "mark", "passes"),
     [

@@ -150,6 +150,7 @@ def test_a_reboot_ends_no_static_pod(tank_simulation):
     assert not has_met(cluster, "ended-mirror-pod")
 
 
+@pytest.mark.costly
 def test_a_patch_of_a_revision_with_spaces(tank_simulation, is_met):
     class Patches(RunbookMachine):
         @procedure

@@ -72,16 +72,19 @@ def runner_of(name):
     return runner
 
 
+@pytest.mark.costly
 def test_each_program_returns_natively(native):
     assert native.keys() == PROGRAMS.keys()
     assert {name: each for name, each in native.items() if each[1:].startswith("raises")} == {}
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("name", PROGRAMS)
 def test_a_procedure_agrees_with_python(name, native):
     assert repr(runner_of(name).directly()) == native[name]
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("name", PROGRAMS)
 def test_a_client_agrees_with_python(name, native):
     assert repr(runner_of(name).as_client()) == native[name]

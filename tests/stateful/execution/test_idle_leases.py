@@ -52,6 +52,7 @@ def test_checks_that_do_not_read_the_time_allow_the_jump(tank_simulation):
     assert len(cluster.current_run.actions) < FEW_STEPS
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("seed", range(9))
 def test_jumps_change_no_result(tank_simulation, seed):
     config = EtcdConfig(servers=ServerConfig(checkpoint_interval=(0, 0, 7)[seed % 3]))
@@ -223,6 +224,7 @@ KILL_IN_MID_WAIT = """
 """
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("body", "expected"),
     [

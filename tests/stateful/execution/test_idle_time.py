@@ -25,6 +25,7 @@ def mounting(**container):
     return [CONFIG, *service("web", container, volumes=volumes)]
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     "documents",
     [service("web"), [*service("web"), autoscaler()], [*mounting(), autoscaler(), QUOTA]],
@@ -44,6 +45,7 @@ def test_an_idle_day_after_deploys_takes_few_steps(tank_simulation, tmp_path, do
 SLOW_POLICY = {"policies": [{"type": "Pods", "value": 1, "periodSeconds": 400}]}
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("rules", [{}, {"stabilizationWindowSeconds": 600}, SLOW_POLICY])
 def test_an_autoscaler_scales_down_as_late_as_without_skipping(tank_simulation, tmp_path, rules):
     path = write(tmp_path, [*service("web"), autoscaler(behavior={"scaleDown": rules})])

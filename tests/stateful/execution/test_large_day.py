@@ -109,6 +109,7 @@ def play_day(cluster):
     yield failure_of(cluster, lambda cluster: deploy(cluster, "bare"))
 
 
+@pytest.mark.costly
 def test_a_day_is_the_same_with_and_without_the_shortcuts(start, shared):
     with without_shortcuts():
         expected = list(play_day(start()))
@@ -165,6 +166,7 @@ def test_a_failure_is_found_after_a_single_shared_turn(start, shared, monkeypatc
     assert cluster._wavetank.run.actions[-1].process == f"kube-proxy-{last}"
 
 
+@pytest.mark.costly
 def test_a_bug_of_kube_proxy_breaks_its_invariant(start):
     local = service("local")
     local[1]["spec"]["internalTrafficPolicy"] = "Local"
@@ -184,6 +186,7 @@ def test_a_bug_of_the_node_lifecycle_is_found(start, shared, monkeypatch, second
         cluster.run_for(70)
 
 
+@pytest.mark.costly
 def test_a_users_invariant_sees_every_turn(start, shared):
     class Watched(KubeMachine):
         start_converged = True

@@ -39,6 +39,7 @@ def summary_after_recovery(cluster):
     return describe_plain_run("test", cluster)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("machine", [KubeMachine, RunbookMachine])
 def test_a_machine_passes_and_says_what_it_skipped(app, only_singles, machine):
     class Release(app(*APP, machine=machine)):
@@ -52,6 +53,7 @@ def test_a_machine_passes_and_says_what_it_skipped(app, only_singles, machine):
     assert SKIPPED in run_test(Release, is_brief=True)
 
 
+@pytest.mark.costly
 def test_a_plain_test_passes_and_its_steps_replay_without_a_violation(simulate_documents):
     cluster = simulate_documents(*APP)
     block_rollout(cluster)
@@ -75,6 +77,7 @@ def test_nothing_is_skipped_once_the_node_is_back_or_gone(simulate_documents, un
     assert len(cluster.state.serving_pods("web")) == 2
 
 
+@pytest.mark.costly
 def test_only_a_host_that_is_shut_down_waives_invariants(simulate_documents):
     topology = ControlPlaneConfig(hosts=3)
     cluster = simulate_documents(*APP, machine=FullMachine, control_plane=topology)
@@ -90,6 +93,7 @@ def test_only_a_host_that_is_shut_down_waives_invariants(simulate_documents):
     assert not waived()
 
 
+@pytest.mark.costly
 def test_a_false_assertion_fails_and_its_trace_replays(app, only_singles):
     class Release(app(*APP, machine=RunbookMachine)):
         vary = ()
@@ -105,6 +109,7 @@ def test_a_false_assertion_fails_and_its_trace_replays(app, only_singles):
     assert Release.replay_trace(trace).outcome == "same"
 
 
+@pytest.mark.costly
 def test_a_users_invariant_sees_the_late_effects_of_the_shutdown(simulate_documents):
     """It holds until the node lifecycle controller misses the node. Shrinking removes ``web``."""
 
@@ -134,6 +139,7 @@ def leaky_controller():
     add_controller(controller("website-controller", WEBSITE, reconcile, owns=(ConfigMap,)))
 
 
+@pytest.mark.costly
 def test_a_users_controller_is_still_judged(leaky_controller, simulate_documents):
     cluster = simulate_documents(*APP, *SITE)
     block_rollout(cluster)
@@ -142,6 +148,7 @@ def test_a_users_controller_is_still_judged(leaky_controller, simulate_documents
         end_run(cluster._wavetank)
 
 
+@pytest.mark.costly
 def test_a_controller_is_not_blamed_while_its_hosts_are_off(leaky_controller, simulate_documents):
     topology = ControlPlaneConfig(hosts=3)
     cluster = simulate_documents(*SITE, machine=FullMachine, control_plane=topology)

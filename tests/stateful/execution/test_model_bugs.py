@@ -20,6 +20,7 @@ def broken_model(monkeypatch):
     monkeypatch.setattr(own_clients, "send_call_to_server", None)
 
 
+@pytest.mark.costly
 def test_it_is_an_internal_error_in_a_users_machine():
     def body(self):
         with suppress(Exception):

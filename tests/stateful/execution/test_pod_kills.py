@@ -89,6 +89,7 @@ def test_runs_outlive_their_pods_and_nodes(cluster, monkeypatch, kept_steps):
     assert exits(cluster) == [(143, "Error"), (255, "NodeLost"), (0, "Completed")]
 
 
+@pytest.mark.costly
 def test_the_initial_pods_count_and_a_wrong_name_is_reported():
     class Example(Kube):
         config = KubeConfig()
@@ -108,6 +109,7 @@ class Launcher(Kube):
     faults = {"kill_pod": 1}
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("fate", "cause"),
     [

@@ -105,7 +105,7 @@ def test_a_lease_expires_after_its_time_to_live(tank_simulation):
     assert cluster.run_until(lambda state: not state.server(leader).store.leases, within=2)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @both_models
 def test_a_rule_can_wait_in_random_runs(machine):
     class Waiting(machine):
@@ -142,7 +142,7 @@ def test_quorum(tank_simulation):
 """
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_plain_test_of_raft_is_summarized_and_its_failure_is_saved(tmp_path):
     (tmp_path / "test_group.py").write_text(PLAIN_TESTS)
     output = run_pytest_in_fork(tmp_path).stdout.str()

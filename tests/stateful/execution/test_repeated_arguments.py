@@ -62,6 +62,7 @@ def failing_calls(machine):
     return [each.text for each in trace.machine.calls]
 
 
+@pytest.mark.costly
 def test_a_race_on_objects_in_a_list_from_a_bundle_fails():
     class Race(Quiet):
         counters = Bundle("counters")
@@ -79,6 +80,7 @@ def test_a_race_on_objects_in_a_list_from_a_bundle_fails():
     assert failing_calls(Race)[-1].count("Counter object>") == 2
 
 
+@pytest.mark.costly
 def test_a_reply_is_lost_in_a_call_that_maps_the_result_of_a_rule():
     class LostReply(Quiet):
         counters = Bundle("counters")
@@ -138,6 +140,7 @@ def test_a_watch_and_a_client_come_from_two_bundles():
     ]
 
 
+@pytest.mark.costly
 def test_timelines_and_shrinking_follow_an_object_as_its_arguments_change():
     class Releases(KubeMachine):
         start_converged = True
@@ -229,6 +232,7 @@ def test_a_trace_has_no_password_that_comes_from_a_bundle(tmp_path):
     assert "MARKER" not in repr(calls)
 
 
+@pytest.mark.costly
 def test_each_schedule_has_its_own_drawn_values():
     class Fresh(Quiet):
         @procedure(pair=st.tuples(st.builds(Tally), st.builds(list)), data=st.data())
@@ -242,6 +246,7 @@ def test_each_schedule_has_its_own_drawn_values():
     assert "schedules of write_twice" in run_test(Fresh, **RUNS)
 
 
+@pytest.mark.costly
 def test_what_hypothesis_shares_keeps_its_identity():
     log = []
     jobs = [Job(), Job()]
@@ -263,6 +268,7 @@ def test_what_hypothesis_shares_keeps_its_identity():
     assert "schedules of write_twice" in run_test(Shares, **RUNS)
 
 
+@pytest.mark.costly
 def test_the_machine_and_its_attributes_are_those_of_the_repeated_run():
     class Own(Quiet):
         jobs = Bundle("jobs")
@@ -283,6 +289,7 @@ def test_the_machine_and_its_attributes_are_those_of_the_repeated_run():
     assert "kills" in run_test(Own, **RUNS)
 
 
+@pytest.mark.costly
 def test_a_call_that_needs_a_step_of_the_model_is_searched_after_that_step():
     class Later(Quiet):
         built_in_rules = True

@@ -53,6 +53,7 @@ def chain_machine(base=RaftMachine):
     return Chain
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("base", [RaftMachine, EtcdMachine, KubeMachine, FullMachine])
 def test_a_long_chain_of_calls_is_found_in_every_model(base, monkeypatch):
     monkeypatch.setattr("wavetank.stateful.runner.shrink_failure", lambda machine, found: found)
@@ -60,6 +61,7 @@ def test_a_long_chain_of_calls_is_found_in_every_model(base, monkeypatch):
         run(chain_machine(base))
 
 
+@pytest.mark.costly
 def test_a_failing_sequence_is_stored_and_has_a_blob():
     database = InMemoryExampleDatabase()
     machine = chain_machine()
@@ -106,6 +108,7 @@ def test_the_components_work_until_a_rule_is_possible():
         run(Waiting, derandomize=True)
 
 
+@pytest.mark.costly
 def test_a_rule_that_assumes_a_fault_is_left_to_the_other_runs():
     class Assuming(Quiet):
         @rule()
@@ -115,6 +118,7 @@ def test_a_rule_that_assumes_a_fault_is_left_to_the_other_runs():
     assert run(Assuming, stateful_step_count=5, max_examples=3, derandomize=True).counts.runs
 
 
+@pytest.mark.costly
 def test_a_single_procedure_has_no_sequences():
     class Once(Quiet):
         faults = {}
@@ -126,6 +130,7 @@ def test_a_single_procedure_has_no_sequences():
     assert run(Once, stateful_step_count=5, derandomize=True).user_code.sequences == 0
 
 
+@pytest.mark.costly
 def test_values_in_a_bundle_shrink():
     class Sizes(Quiet):
         sizes = Bundle("sizes")

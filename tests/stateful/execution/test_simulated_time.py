@@ -23,7 +23,7 @@ def nodes_of(pods):
     return sorted(pod.spec.node_name for pod in pods)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     "machine",
     [KubeMachine, NetworkMachine, pytest.param(FullMachine, marks=pytest.mark.slow)],
@@ -123,7 +123,7 @@ def outage_deadline_machine(base):
     return Outage
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_an_outage_misses_its_deadline_until_the_manifest_is_fixed(app):
     trace = counterexample(outage_deadline_machine(app(deployment(replicas=1))))
     assert "and the limit is 90 s" in " ".join(trace.evidence)
@@ -132,7 +132,7 @@ def test_an_outage_misses_its_deadline_until_the_manifest_is_fixed(app):
     assert fixed.replay_trace(trace).outcome == "holds"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_an_outage_that_ends_in_time_passes(app, monkeypatch):
     whole_search_for(monkeypatch, rules=5 * 10)
     toleration = """
@@ -162,7 +162,7 @@ def rollout_deadline_machine(base, image, seconds=300):
     return Rollout
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_time_waits_for_healthy_components_in_random_runs(app, monkeypatch):
     whole_search_for(monkeypatch, rules=25 * 20)
     machine = rollout_deadline_machine(app(deployment()), "web:v2", seconds=5)
@@ -173,7 +173,7 @@ def test_time_waits_for_healthy_components_in_random_runs(app, monkeypatch):
     assert {"PassTime", "PassUntilDue"}.intersection(action_type_names(trace))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_stuck_rollout_misses_a_clock_based_deadline(app):
     trace = counterexample(rollout_deadline_machine(app(deployment()), "web:v1-bad"))
     assert replay(trace).outcome == "same"

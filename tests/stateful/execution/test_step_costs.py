@@ -58,6 +58,7 @@ def calls_of(monkeypatch, module, name):
     return calls
 
 
+@pytest.mark.costly
 def test_a_rollout_among_more_services_makes_hardly_more_calls(start):
     def calls_among(services):
         cluster = start(services)
@@ -113,6 +114,7 @@ def warmed_up(run):
     return state
 
 
+@pytest.mark.costly
 def test_a_warm_up_is_the_same_with_events_one_by_one(start, monkeypatch):
     run = start(9)._wavetank.run
     backlogs = calls_of(monkeypatch, informers, "deliverable_events")
@@ -164,6 +166,7 @@ def test_services_beyond_the_cidr_get_addresses_of_their_own():
     assert addresses[253:] == ["10.0.1.0", "10.0.1.2", "10.0.1.3", "10.0.1.1"]
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("options", [{}, {"allow_partial": True}, {"connection_seconds": 3}])
 def test_most_proxies_cause_no_new_request_and_no_change_is_missed(start, options):
     cluster = start(1, nodes=12)

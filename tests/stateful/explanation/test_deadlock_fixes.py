@@ -50,7 +50,7 @@ MOUNTS = {"volumeMounts": [{"name": "data", "mountPath": "/data"}]}
 ONE_AT_A_TIME = "maxUnavailable: 1 and maxSurge: 0"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("objects", "expected"),
     [
@@ -64,7 +64,7 @@ def test_a_surge_pod_that_cannot_start(objects, expected):
     assert applied_fix(machine(release, *objects))[0] == f"Deployment web: {expected}"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_an_unready_pod_that_blocks_a_drain():
     def drain(self):
         self.kubectl.set_behaviour("web:v1", answers_in=5)
@@ -90,7 +90,7 @@ def cron_job():
     return resource("batch/v1", "CronJob", "sync", spec=spec)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_job_that_hangs(monkeypatch):
     # Each timeline simulates 21 minutes.
     monkeypatch.setattr("wavetank.stateful.searches.budget.STEPS_PER_RULE", 8_000)
@@ -100,7 +100,7 @@ def test_a_job_that_hangs(monkeypatch):
     assert applied_fix(tested)[0] == "CronJob sync: activeDeadlineSeconds: 600"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_no_fix_kills_a_job_that_is_merely_slow():
     behaviours = {"sync:v1": Behaviour(ends_after=2000)}
     lines = fix_of(machine(schedule_goes_on, cron_job(), behaviours=behaviours))

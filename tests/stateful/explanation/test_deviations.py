@@ -76,6 +76,7 @@ def section(error, title):
     return sections.get(title, ())
 
 
+@pytest.mark.costly
 def test_the_printed_line_allows_a_design_change(scaling):
     error = failure_of(scaling)
     second, searched, doubt, claim, *_, line = section(error, "Bug or design change")
@@ -90,6 +91,7 @@ def test_the_printed_line_allows_a_design_change(scaling):
     run(scaling)
 
 
+@pytest.mark.costly
 def test_a_later_failure_is_reported_and_its_trace_replays(scaling):
     def check(self):
         nodes = {pod.spec.node_name for pod in self.state.ready_pods("web")}
@@ -105,6 +107,7 @@ def test_a_later_failure_is_reported_and_its_trace_replays(scaling):
     assert replay(error.wavetank_trace).outcome == "other"
 
 
+@pytest.mark.costly
 def test_the_stored_deviation_is_kept(scaling):
     database = InMemoryExampleDatabase()
     failure_of(scaling, database=database)
@@ -114,6 +117,7 @@ def test_the_stored_deviation_is_kept(scaling):
     assert not section(error, "Bug or design change")  # a replay does not search
 
 
+@pytest.mark.costly
 def test_a_test_of_one_reference_check_does_not_go_on():
     class OneCheck(KubeMachine):
         start_converged = True
@@ -148,6 +152,7 @@ TestFaulty = Faulty.TestCase
 """
 
 
+@pytest.mark.costly
 def test_pytest_shows_one_report_and_saves_one_trace(pytester):
     pytester.makepyfile(test_faulty=RAFT)
     result = run_pytest_in_fork(pytester.path)

@@ -65,7 +65,7 @@ def no_time_for_shortcuts(monkeypatch):
     monkeypatch.setattr("wavetank.engine.fixes.search.SHORTCUT_SHARE", -1)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("no_time_for_shortcuts", "no_questions")
 def test_a_fix_for_all_needed_workloads_is_verified_before_it_is_minimised(app):
     lines = interrupted_at("minimising", shop(app))
@@ -74,7 +74,7 @@ def test_a_fix_for_all_needed_workloads_is_verified_before_it_is_minimised(app):
     assert lines[6].startswith("note: it may not be the smallest") and "--- ./app.yaml" in lines
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("no_climb", "no_questions", "no_time_for_shortcuts")
 def test_the_time_that_is_left_makes_a_verified_fix_smaller(app, monkeypatch):
     results, verify = [], _MachineTrials.verify
@@ -87,7 +87,7 @@ def test_the_time_that_is_left_makes_a_verified_fix_smaller(app, monkeypatch):
     assert results == [None, None]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("no_questions", "only_singles")
 def test_an_interrupted_search_reports_the_failure_without_a_diff(app):
     lines = interrupted_at("running the whole test", recreated(app))
@@ -98,7 +98,7 @@ def test_an_interrupted_search_reports_the_failure_without_a_diff(app):
     ]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("no_questions", "only_singles")
 def test_a_limit_that_ends_a_random_run_does_not_refute_the_candidate(app, monkeypatch):
     allow_idle_steps = run_start.allow_idle_steps
@@ -136,7 +136,7 @@ def test_a_share_of_the_time_does_not_hide_the_limit():
         check_cpu_limit()
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("only_singles")
 def test_progress_has_the_time_used_and_the_stage(app, monkeypatch):
     monkeypatch.setattr("wavetank.engine.cpu_limit.process_time", lambda: 0.0)
@@ -147,7 +147,7 @@ def test_progress_has_the_time_used_and_the_stage(app, monkeypatch):
     assert_documented("\n".join(shown))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_progress_is_shown_on_a_terminal_and_then_removed(app, tmp_path):
     app(deployment(), BUDGET)
     (tmp_path / "test_plain.py").write_text(PLAIN_TESTS)

@@ -91,7 +91,7 @@ def recreated(app, **options):
     return with_claim(base, **{"vary": (), "release": rule()(release)} | options)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_remedies_are_combined_for_several_workloads(app):
     workloads = deployment(replicas=1), deployment("api", replicas=1)
 
@@ -109,14 +109,14 @@ def test_remedies_are_combined_for_several_workloads(app):
     assert list(lines[:2]) == [f"Deployment api: {both}", f"Deployment web: {both}"]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_placements_are_found_again_for_the_fix(app):
     tested = with_claim(app(deployment()), faults={"crash_node": 1}, vary=("placement",))
     lines = applied_fix(tested)
     assert lines[0] == "Deployment web: a spread over nodes"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("no_questions")
 def test_a_file_that_a_rule_applies_is_fixed_too(app, tmp_path):
     (tmp_path / "next.yaml").write_text(deployment(strategy="Recreate").replace(":v1", ":v2"))
@@ -129,7 +129,7 @@ def test_a_file_that_a_rule_applies_is_fixed_too(app, tmp_path):
     assert {"--- ./app.yaml", "--- ./next.yaml"} <= set(lines)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_remedy_that_leaves_a_pod_unschedulable_is_rejected(app):
     class Apart(app(node("n1"), node("n2"), deployment())):
         fix_seconds, max_disturbances, vary = 3600, 1, ()
@@ -150,7 +150,7 @@ def test_a_remedy_that_leaves_a_pod_unschedulable_is_rejected(app):
     assert rejection in " ".join(" ".join(lines).split())
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("no_questions")
 def test_a_candidate_that_fails_only_the_whole_test_is_not_printed(app):
     def teardown(self):
@@ -162,7 +162,7 @@ def test_a_candidate_that_fails_only_the_whole_test_is_not_printed(app):
     assert "- Deployment web: strategy RollingUpdate: teardown fails" in lines
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("only_singles")
 def test_a_partly_tried_fix_has_no_diff(app, monkeypatch):
     """Each look at the clock takes a second, so the limits end the search at every stage."""
@@ -183,7 +183,7 @@ def test_a_partly_tried_fix_has_no_diff(app, monkeypatch):
     }
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("only_singles")
 def test_trials_leave_no_trace(app, tmp_path, capsys):
     def outcome(seconds):
@@ -278,7 +278,7 @@ def test_a_database_gets_no_second_replica(app):
     assert_documented("\n".join(lines))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     "claims",
     [
@@ -298,7 +298,7 @@ def test_a_database_does_not_end_the_repair_of_the_others(app, claims):
     assert "left over: Deployment db" in lines and lines.count("+  replicas: 2") == 1
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("no_questions", "only_singles")
 def test_a_limit_covers_the_largest_demand_of_set_behaviour(app):
     base = app(deployment().replace(':v1"', f':v1", {LIMIT}'))
@@ -344,7 +344,7 @@ def test_with_another_fixture(tank_simulation, monkeypatch):
 """
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("no_questions")
 def test_a_plain_test_is_fixed_by_applying_its_report(app, tmp_path, monkeypatch):
     monkeypatch.setenv("CI", "true")  # pytest's short summary then repeats each report
@@ -379,7 +379,7 @@ def test_arithmetic(tank_simulation):
 """
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_report_without_a_fix_says_why(app, tmp_path):
     app(node("n1"), node("n2"), deployment())
     (tmp_path / "test_plain.py").write_text(UNFIXABLE_TESTS)
@@ -392,7 +392,7 @@ def test_a_report_without_a_fix_says_why(app, tmp_path):
     assert_documented(output)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_budget_that_blocks_a_machines_own_drains_is_rejected(app):
     def drain_all(self):
         self.kubectl.drain("n1")

@@ -16,7 +16,7 @@ from tests.stateful.apps import run_test, violated_claim
 from tests.support.apart import run_pytest_in_fork
 from wavetank.stateful import operations_finish, requests_succeed
 
-pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("whole_search", "only_singles")]
+pytestmark = [pytest.mark.costly, pytest.mark.usefixtures("whole_search", "only_singles")]
 
 HTTP = {"httpGet": {"path": "/", "port": 8080}}
 READY = {"readinessProbe": HTTP}

@@ -37,7 +37,7 @@ def sections(trace):
     return {each.title: each.lines for each in trace.explanation}
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("fields", ["", PROBE])
 def test_the_threshold_of_a_startup_is_exact(app, fields):
     def machine(cluster=one_pod, margins=False, **durations):
@@ -54,7 +54,7 @@ def test_the_threshold_of_a_startup_is_exact(app, fields):
     assert violated_claim(machine(startup=(0, 17))) == "serves"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_stored_failure_has_its_margin_too(app):
     machine, database = released(app(one_pod()), vary=["durations"]), InMemoryExampleDatabase()
     first = sections(counterexample(machine, database=database))
@@ -62,7 +62,7 @@ def test_a_stored_failure_has_its_margin_too(app):
     assert sections(counterexample(machine, database=database, phases=["reuse"])) == first
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("only_singles")
 def test_a_threshold_is_not_said_to_hold_if_another_timeline_fails(app):
     machine = released(app(web()), faults={"crash_node": 1}, margins=True)
@@ -70,7 +70,7 @@ def test_a_threshold_is_not_said_to_hold_if_another_timeline_fails(app):
     assert margin == "this timeline passes if web starts in under 1 s, but another one still fails"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("no_climb")
 def test_the_lag_is_compared_with_the_pre_stop_hook(app):
     options = {"ok": requests_succeed("web"), "durations": {"endpoints": (0, 9)}, "margins": True}
@@ -80,19 +80,19 @@ def test_the_lag_is_compared_with_the_pre_stop_hook(app):
     assert "reach the proxies in under 4 s; this run assumes 9 s" in sections(trace)["Margin"][0]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_packed_failure_says_how_a_cluster_gets_there(app):
     trace = counterexample(released(app(web(PROBE)), faults={"crash_node": 1}, vary=["placement"]))
     assert "default placement" in sections(trace)["Margin"][0]
     assert sections(trace)["Assumed"][0] == "Both pods of Deployment web are on node n1."
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_failure_that_needs_no_assumption_has_no_margin(app):
     assert "Margin" not in sections(counterexample(released(app(web(strategy="Recreate")))))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("no_climb")
 def test_a_pass_reports_its_margins_on_request(app):
     options = {"margins": True, "vary": ["durations"], "durations": {"shutdown": 0, "startup": 9}}
@@ -107,7 +107,7 @@ def test_a_pass_reports_its_margins_on_request(app):
     assert "margin: Deployment web: 0 serving pods; longest outage 13 s" in summary
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_margin_does_not_hold_if_another_corner_fails_below_it(app):
     class Both(app(web(PROBE))):
         user_operations, max_user_operations, max_disturbances = ["delete_pod"], 1, 1
@@ -127,7 +127,7 @@ def test_a_margin_does_not_hold_if_another_corner_fails_below_it(app):
     assert margin.startswith("this timeline passes if web starts in under")
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_failure_that_only_the_climb_finds_gets_no_confirmed_margin(app, monkeypatch):
     leave_out(monkeypatch, SearchStage.VARIATIONS, SearchStage.PAIRS)
 

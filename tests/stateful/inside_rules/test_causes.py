@@ -24,6 +24,7 @@ class Etcd(EtcdMachine):
         return response.revision
 
 
+@pytest.mark.costly
 def test_a_crash_that_only_makes_a_watch_reconnect_is_not_waited_for():
     class Quiet(Etcd):
         faults = {"crash": 1}
@@ -43,6 +44,7 @@ def test_a_crash_that_only_makes_a_watch_reconnect_is_not_waited_for():
     assert "poll() -> canceled: compacted up to revision 4" in section(trace, "Calls")
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("requires_leader", "problem"),
     [(False, "member 2 has no leader"), (True, "was canceled: etcdserver: no leader")],
@@ -63,6 +65,7 @@ def test_a_partition_that_starves_a_watch_must_last(requires_leader, problem):
     assert "etcd.put('key', '1') on member 1 -> OK" in section(trace, "Calls")
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(("reopens", "title"), [(False, "Cause"), (True, "Meanwhile")])
 def test_a_watch_that_was_replaced_is_no_cause(reopens, title):
     class Late(Etcd):
@@ -98,6 +101,7 @@ def test_a_kill_is_a_cause_and_a_transaction_shows_its_contents():
     assert f"put key={'x' * 150}) -> " in section(trace, "Calls")
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(("replicas", "scaled", "has_part"), [(3, 3, True), (2, 1, False)])
 def test_an_initializers_fault_is_blamed_only_if_it_has_a_part(app, replicas, scaled, has_part):
     class Shop(app(deployment(replicas=replicas))):

@@ -116,6 +116,7 @@ def frozen():
     return pytest.importorskip("freezegun").freeze_time("2030-01-01", ignore=["kubernetes"])
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("use", [lambda: time.time(), lambda: datetime.now()])
 def test_a_clock_of_freezegun_is_an_error(use):
     with frozen():

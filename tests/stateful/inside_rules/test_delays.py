@@ -51,6 +51,7 @@ def test_a_restart_before_the_new_secret_fails_until_they_are_swapped(rotation):
     assert "time between calls: 0 to 2 s in rotate" in run_test(rotation)
 
 
+@pytest.mark.costly
 def test_the_delays_add_up(base):
     class Shop(base):
         faults = {}

@@ -10,8 +10,6 @@ from wavetank.core.traces.trace_file import dump_trace, load_trace
 from wavetank.stateful import FullMachine, procedure
 from wavetank.stateful.calls.rule_places import PlaceList
 
-slow = pytest.mark.slow
-
 
 class OneHost(FullMachine):
     control_plane = ControlPlaneConfig(hosts=1)
@@ -35,7 +33,7 @@ def injected_in_failure(machine):
     return section(trace)
 
 
-@slow
+@pytest.mark.slow
 def test_an_ignored_error_is_refuted(base):
     class Shop(base):
         @procedure(lost_replies=True)
@@ -46,7 +44,7 @@ def test_an_ignored_error_is_refuted(base):
     assert "kubectl.cordon('n1'), which fails without an effect" in injected_in_failure(Shop)
 
 
-@slow
+@pytest.mark.slow
 def test_one_retry_is_enough(base):
     class Shop(base):
         @procedure(lost_replies=True)
@@ -59,7 +57,7 @@ def test_one_retry_is_enough(base):
     assert "all 4 lost requests and lost replies at 2 places" in run_test(Shop)
 
 
-@slow
+@pytest.mark.costly
 def test_each_client_reports_a_lost_request_in_its_own_way(whole_search):
     errors = set()
 
@@ -81,7 +79,7 @@ def test_each_client_reports_a_lost_request_in_its_own_way(whole_search):
     assert errors == {"", "context deadline exceeded", 504, ("new", "the request timed out")}
 
 
-@slow
+@pytest.mark.costly
 @pytest.mark.parametrize("seconds", [{"crash_api_server": 60}, {}])
 def test_a_long_fault_hides_nothing_that_a_short_one_finds(base, seconds):
     class Shop(base):
@@ -99,7 +97,7 @@ def test_a_long_fault_hides_nothing_that_a_short_one_finds(base, seconds):
     assert "the fault ends while line" in injected_in_failure(Shop)
 
 
-@slow
+@pytest.mark.costly
 def test_the_first_early_repair_comes_after_the_call_that_has_timed_out(monkeypatch):
     list_repairs = PlaceList.repairs
     results = []
@@ -124,7 +122,7 @@ def test_the_first_early_repair_comes_after_the_call_that_has_timed_out(monkeypa
     assert first_calls == {"run_for(2)"}
 
 
-@slow
+@pytest.mark.costly
 def test_the_faults_of_the_test_itself_do_not_end_early(base):
     class Shop(base):
         faults = {"crash_api_server": 1}
@@ -151,13 +149,13 @@ def maintain(self):
     assert is_cordoned(self, "n1")
 
 
-@slow
+@pytest.mark.costly
 def test_a_listed_operation_happens_during_a_procedure(base):
     options = {"user_operations": ["uncordon"], "maintain": procedure(maintain)}
     assert "a user uncordons node n1 while" in injected_in_failure(type("Shop", (base,), options))
 
 
-@slow
+@pytest.mark.costly
 @pytest.mark.parametrize(("declare", "listed"), [(procedure, None), (rule(), ["uncordon"])])
 def test_no_other_operation_does_and_the_pass_says_so(base, declare, listed):
     options = {"user_operations": listed, "maintain": declare(maintain)}
@@ -165,7 +163,7 @@ def test_no_other_operation_does_and_the_pass_says_so(base, declare, listed):
     assert "user operations" in summary.partition("not tried inside rules:")[2]
 
 
-@slow
+@pytest.mark.costly
 def test_a_call_gets_its_own_answer_beside_another_users(whole_search):
     class Shared(OneHost):
         user_operations = ["defrag", "cordon"]
@@ -179,7 +177,7 @@ def test_a_call_gets_its_own_answer_beside_another_users(whole_search):
     assert "user operations at 3 places" in run_test(Shared)
 
 
-@slow
+@pytest.mark.costly
 def test_a_look_at_a_worker_has_no_reply_that_could_be_lost(base):
     class Shop(base):
         faults = {"crash_node": 1}

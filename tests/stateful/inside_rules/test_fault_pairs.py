@@ -12,7 +12,7 @@ from wavetank.stateful.calls.rule_log import RuleLog
 from wavetank.stateful.searches.inside_calls.plans import Part
 from wavetank.stateful.searches.inside_calls.player import Player
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.costly
 
 
 @pytest.fixture(autouse=True)

@@ -123,6 +123,7 @@ def in_thread_that_is_being_ended(self, interrupt):
         threading.Thread(target=work, daemon=True).start()
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("run", [run_test, lambda machine: machine().go()], ids=["search", "once"])
 @pytest.mark.parametrize(
     "land",
@@ -149,6 +150,7 @@ def test_an_interrupt_ends_the_first_run(run, land, interrupt):
     assert len(runs) == 1
 
 
+@pytest.mark.costly
 def test_an_invariant_cannot_swallow_an_interrupt(interrupt):
     class Careless(machine_of(Etcd.increment)):
         @invariant()

@@ -21,7 +21,6 @@ from wavetank.stateful import RunbookMachine, WeakPassWarning, procedure, writes
 from wavetank.stateful.calls.injection_order import Candidates, grouped
 from wavetank.stateful.passes.inside_summary import describe_inside_rules
 
-slow = pytest.mark.slow
 NODES = [f"n{number}" for number in range(1, 10)]
 
 
@@ -60,7 +59,7 @@ def injections(monkeypatch):
     return played
 
 
-@slow
+@pytest.mark.costly
 def test_lines_come_first_and_then_the_roles_in_three_iterations(pool, injections):
     class Roll(pool):
         faults = {"crash_node": 1}
@@ -85,7 +84,7 @@ def test_lines_come_first_and_then_the_roles_in_three_iterations(pool, injection
     assert not hit_at("n3")
 
 
-@slow
+@pytest.mark.costly
 def test_early_repairs_come_before_the_sample_under_other_durations(app, no_margins, monkeypatch):
     class Scale(app(deployment(replicas=1), *map(node, NODES[:3]))):
         faults = {"crash_node": 1}
@@ -114,7 +113,7 @@ def test_early_repairs_come_before_the_sample_under_other_durations(app, no_marg
     assert played.index((False, SearchStage.INSIDE, Tier.SAMPLE)) > first_repair
 
 
-@slow
+@pytest.mark.costly
 def test_the_leader_and_a_follower_are_roles(only_keys, injections):
     class Wait(RunbookMachine):
         control_plane = ControlPlaneConfig(hosts=5)
@@ -136,7 +135,7 @@ def test_the_leader_and_a_follower_are_roles(only_keys, injections):
     assert "cp4" not in hit
 
 
-@slow
+@pytest.mark.costly
 @pytest.mark.parametrize("careless", ["n3", "n9"])
 def test_a_helper_is_a_new_line_for_each_caller(pool, careless):
     class Roll(pool):
@@ -156,7 +155,7 @@ def test_a_helper_is_a_new_line_for_each_caller(pool, careless):
     assert f"kubectl.cordon({careless!r}), which fails" in section(counterexample(Roll))
 
 
-@slow
+@pytest.mark.costly
 def test_an_iteration_with_other_arguments_gets_a_kill(pool):
     class Roll(pool):
         @procedure(restart_after=1)
@@ -182,20 +181,20 @@ def killed(pool):
     return Roll
 
 
-@slow
+@pytest.mark.costly
 def test_a_line_without_an_injection_is_a_warning(killed, monkeypatch):
     monkeypatch.setattr("wavetank.engine.timelines.CORE_RUNS", 1)
     with pytest.warns(WeakPassWarning, match=r"tried kill at test_order.py:\d+ in roll; raise"):
         assert "lines and roles" not in run_test(killed)
 
 
-@slow
+@pytest.mark.costly
 def test_missing_roles_are_not_called_complete(killed, monkeypatch):
     monkeypatch.setattr("wavetank.engine.timelines.CORE_RUNS", 2)
     assert "lines and roles: incomplete" in run_test(killed)
 
 
-@slow
+@pytest.mark.costly
 def test_workers_stop_after_the_same_injections(killed, monkeypatch):
     alone = run_test(killed)
     monkeypatch.setenv("WAVETANK_JOBS", "2")
@@ -204,7 +203,7 @@ def test_workers_stop_after_the_same_injections(killed, monkeypatch):
     assert run_test(killed) == alone
 
 
-@slow
+@pytest.mark.costly
 def test_injections_precede_other_corners_and_the_total_only_grows(app, only_keys, monkeypatch):
     for name in ("SECONDS_BEFORE_PROGRESS", "REFRESH_SECONDS"):
         monkeypatch.setattr(f"wavetank.engine.progress.{name}", 0)

@@ -40,6 +40,7 @@ def machine_with(base, monkeypatch):
     return make
 
 
+@pytest.mark.costly
 def test_a_name_that_differs_in_each_run_leaves_the_test_undecided(machine_with):
     def steps(self):
         self.kubectl.cordon("n1")
@@ -73,6 +74,7 @@ def test_a_failure_that_only_the_first_run_has_says_why(machine_with):
         run_test(machine_with(steps))
 
 
+@pytest.mark.costly
 def test_a_run_may_end_before_its_clients_start(machine_with):
     def steps(self):
         if self.kubectl.cordon("n1"):
@@ -81,6 +83,7 @@ def test_a_run_may_end_before_its_clients_start(machine_with):
     assert "repeat itself" not in run_test(machine_with(steps, lost_replies=True))
 
 
+@pytest.mark.costly
 def test_calls_may_depend_on_arguments_draws_and_injections(machine_with):
     def steps(self, node, data):
         if not self.kubectl.cordon(node):
@@ -152,6 +155,7 @@ def retry_in_cleanup(call):
 RETRIES = pytest.mark.parametrize("retry", [bare_retry, nested_retries, retry_in_cleanup])
 
 
+@pytest.mark.costly
 @RETRIES
 def test_a_kill_ends_a_loop_that_catches_everything(machine_with, retry):
     machine = machine_with(lambda self: retry(lambda: self.kubectl.cordon("n1")), restart_after=1)

@@ -45,6 +45,7 @@ def once(method):
     return precondition(lambda self: not self.is_done)(rule()(method))
 
 
+@pytest.mark.costly
 def test_a_fault_in_a_wait_violates_a_claim(shrinking):
     class Shop(shrinking):
         @once
@@ -61,6 +62,7 @@ def test_a_fault_in_a_wait_violates_a_claim(shrinking):
     assert trace.explanation[0].title == "Cause"
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("order", [lambda f: atomic(once(f)), lambda f: once(atomic(f))])
 def test_an_atomic_rule_gets_no_fault_and_the_summary_says_so(shrinking, order):
     class Shop(shrinking):
@@ -82,6 +84,7 @@ def test_an_initializer_gets_no_fault(shrinking):
     assert "inside rules" not in run_test(Shop)
 
 
+@pytest.mark.costly
 def test_a_pass_counts_its_places(shrinking):
     class Shop(shrinking):
         @once
@@ -94,6 +97,7 @@ def test_a_pass_counts_its_places(shrinking):
     assert "inside rules: all 12 faults at 4 places of grow\n" in run_test(Shop)
 
 
+@pytest.mark.costly
 def test_a_rule_that_needs_an_earlier_rule_gets_faults(shrinking, monkeypatch):
     play_again(monkeypatch, SearchStage.PAIRS)
 
@@ -116,6 +120,7 @@ def test_a_rule_that_needs_an_earlier_rule_gets_faults(shrinking, monkeypatch):
     assert "loses power" in section(trace)
 
 
+@pytest.mark.costly
 def test_each_argument_gets_faults(shrinking):
     class Shop(shrinking):
         @precondition(lambda self: not self.is_done)
@@ -143,6 +148,7 @@ def test_a_failure_that_needs_no_injection_names_none(shrinking):
     assert not section(counterexample(Shop))
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("mistake", ["assert", "error", "loop"])
 def test_a_failure_of_the_rule_itself_is_a_warning(shrinking, mistake, monkeypatch):
     monkeypatch.setattr("wavetank.stateful.calls.endless_loops.MAX_REPEATS", 20)
@@ -168,6 +174,7 @@ def test_a_failure_of_the_rule_itself_is_a_warning(shrinking, mistake, monkeypat
     assert "make it a @procedure" in message
 
 
+@pytest.mark.costly
 def test_a_failed_assertion_does_not_hide_a_claim_that_is_about_to_be_overdue(base):
     class Shop(base):
         faults = {"crash_node": 1}
@@ -191,6 +198,7 @@ def test_a_failed_assertion_does_not_hide_a_claim_that_is_about_to_be_overdue(ba
     assert counterexample(Shop).invariant == "one_serves"
 
 
+@pytest.mark.costly
 def test_records_are_updated_before_the_invariants_see_a_fault(base):
     class Shop(base):
         faults = {"crash_node": 1}
@@ -211,6 +219,7 @@ def test_records_are_updated_before_the_invariants_see_a_fault(base):
     assert "inside rules: all 6 faults at 2 places" in run_test(Shop)
 
 
+@pytest.mark.costly
 def test_a_record_may_be_updated_before_its_call(base):
     class Shop(base):
         faults = {"crash_node": 1}
@@ -228,6 +237,7 @@ def test_a_record_may_be_updated_before_its_call(base):
     assert "inside rules: all 3 faults at 1 place" in run_test(Shop)
 
 
+@pytest.mark.costly
 def test_a_rule_whose_argument_has_no_value_has_no_places(base):
     class Shop(base):
         faults = {"crash_node": 1}
@@ -246,6 +256,7 @@ def test_a_rule_whose_argument_has_no_value_has_no_places(base):
     assert "at 1 place of wait" in run_test(Inheriting)
 
 
+@pytest.mark.costly
 def test_converge_gets_faults_without_fair_time(shrinking):
     class Shop(shrinking):
         fair_time = False
@@ -275,6 +286,7 @@ def test_a_pass_names_the_faults_of_requests_as_not_tried(base):
     assert "not tried inside rules: faults of single requests" in run_test(Shop)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("machine", [RaftMachine, EtcdMachine])
 def test_models_without_timelines_get_faults_inside_rules(machine):
     class Reboot(machine):
@@ -302,6 +314,7 @@ def test_models_without_timelines_get_faults_inside_rules(machine):
     assert Reboot.replay_trace(trace).outcome == "same"
 
 
+@pytest.mark.costly
 def test_a_pass_without_timelines_says_what_it_injected():
     class Wait(RaftMachine):
         start_converged = True
@@ -317,6 +330,7 @@ def test_a_pass_without_timelines_says_what_it_injected():
     assert "samples in random runs" in summary
 
 
+@pytest.mark.costly
 def test_a_model_without_timelines_tries_several_arguments():
     class Wait(RaftMachine):
         start_converged = True

@@ -19,14 +19,12 @@ from wavetank.stateful.options.rule_options import RuleOptions
 from wavetank.stateful.pass_warnings import NothingTested
 from wavetank.stateful.user_code.call_sites import CallName
 
-slow = pytest.mark.slow
-
 
 def replicas(machine):
     return machine.state.get("Deployment", "web").spec.replicas
 
 
-@slow
+@pytest.mark.slow
 def test_it_runs_once_in_a_run(base):
     class Shop(base):
         @procedure
@@ -39,7 +37,7 @@ def test_it_runs_once_in_a_run(base):
     assert "killing grow (set restart_after); lost requests and lost replies in grow" in summary
 
 
-@slow
+@pytest.mark.costly
 def test_a_pass_warns_if_it_always_gives_up(base):
     class Shop(base):
         @procedure
@@ -51,7 +49,7 @@ def test_a_pass_warns_if_it_always_gives_up(base):
         run_test(Shop, examples=5, stateful_step_count=10)
 
 
-@slow
+@pytest.mark.slow
 def test_a_failure_without_an_injection_names_the_last_change(base):
     class Shop(base):
         @invariant()
@@ -69,7 +67,7 @@ def test_a_failure_without_an_injection_names_the_last_change(base):
     assert source.endswith('self.kubectl.scale("web", 0)')
 
 
-@slow
+@pytest.mark.slow
 @pytest.mark.filterwarnings("error::wavetank.stateful.WeakPassWarning")
 def test_stopping_a_drained_node_gives_no_warning(base):
     class Shop(base):
@@ -83,7 +81,7 @@ def test_stopping_a_drained_node_gives_no_warning(base):
     assert "the one disturbance" in run_test(Shop)
 
 
-@slow
+@pytest.mark.slow
 def test_a_short_fault_in_the_last_second_of_a_wait_is_found(base):
     class Shop(base):
         faults = {"crash_node": 1}
@@ -101,7 +99,7 @@ def test_a_short_fault_in_the_last_second_of_a_wait_is_found(base):
     assert "not healed yet" in cause_of(trace)
 
 
-@slow
+@pytest.mark.costly
 def test_a_short_fault_after_a_change_in_a_wait_is_found(base, app):
     class Shop(app(deployment(replicas=2))):
         faults = {"crash_node": 1}
@@ -122,7 +120,7 @@ def test_a_short_fault_after_a_change_in_a_wait_is_found(base, app):
     assert "60 s into run_for(150)" in section(counterexample(Shop))
 
 
-@slow
+@pytest.mark.costly
 def test_a_kill_repeats_a_step_that_is_not_idempotent(base):
     class Shop(base):
         @procedure(restart_after=15)
@@ -136,7 +134,7 @@ def test_a_kill_repeats_a_step_that_is_not_idempotent(base):
     assert Shop.replay_trace(trace).outcome == "same"
 
 
-@slow
+@pytest.mark.slow
 def test_attributes_survive_a_kill(base):
     class Shop(base):
         target = 0
@@ -165,7 +163,7 @@ class Locks:
         self.held.clear()
 
 
-@slow
+@pytest.mark.slow
 @pytest.mark.parametrize("locks", [list, Locks])
 def test_a_killed_procedure_cleans_nothing_up(base, locks):
     class Shop(base):
@@ -188,7 +186,7 @@ def test_a_killed_procedure_cleans_nothing_up(base, locks):
     assert not trace.actions
 
 
-@slow
+@pytest.mark.slow
 def test_a_handler_of_all_exceptions_hides_no_kill(base):
     class Shop(base):
         @procedure(restart_after=0)
@@ -202,7 +200,7 @@ def test_a_handler_of_all_exceptions_hides_no_kill(base):
     assert "killed" in section(counterexample(Shop))
 
 
-@slow
+@pytest.mark.slow
 def test_a_retry_loop_hides_no_violation(base):
     class Shop(base):
         @invariant()
@@ -221,7 +219,7 @@ def test_a_retry_loop_hides_no_violation(base):
     assert counterexample(Shop).invariant == "is_not_scaled_down"
 
 
-@slow
+@pytest.mark.slow
 def test_a_call_takes_effect_although_its_reply_is_lost(base):
     class Shop(base):
         @procedure(lost_replies=True)
@@ -235,7 +233,7 @@ def test_a_call_takes_effect_although_its_reply_is_lost(base):
     assert "its last failed call: kubectl.scale('web', 4)" in cause_of(trace)
 
 
-@slow
+@pytest.mark.costly
 def test_a_kill_and_a_fault_are_combined(base):
     class Shop(base):
         faults = {"crash_node": 1}
@@ -252,7 +250,7 @@ def test_a_kill_and_a_fault_are_combined(base):
     assert "loses power" in section(trace)
 
 
-@slow
+@pytest.mark.costly
 def test_an_endless_wait_fails_with_its_cause(base):
     class Shop(base):
         faults = {"crash_node": 1}
@@ -269,7 +267,7 @@ def test_an_endless_wait_fails_with_its_cause(base):
     assert trace.evidence[0].endswith("self.run_for(100)")
 
 
-@slow
+@pytest.mark.costly
 def test_a_poll_of_a_host_says_why_it_is_not_ready(monkeypatch):
     monkeypatch.setattr("wavetank.stateful.calls.endless_loops.MAX_REPEATS", 3)
     monkeypatch.setattr("wavetank.stateful.traces.machine_traces.MAX_DIGESTED_ACTIONS", 3)
@@ -295,7 +293,7 @@ def test_a_poll_of_a_host_says_why_it_is_not_ready(monkeypatch):
     assert Poll.replay_trace(loaded).outcome == "same"
 
 
-@slow
+@pytest.mark.slow
 def test_a_loop_that_takes_hours_may_still_finish(base, tank_simulation):
     class Shop(base):
         @procedure
@@ -309,7 +307,7 @@ def test_a_loop_that_takes_hours_may_still_finish(base, tank_simulation):
     assert cluster.state.clock == began + 6000
 
 
-@slow
+@pytest.mark.slow
 def test_a_short_poll_after_a_long_wait_is_no_endless_loop(base, tank_simulation):
     class Shop(base):
         @procedure
@@ -349,7 +347,7 @@ def test_a_generator_is_no_procedure():
         procedure(steps)
 
 
-@slow
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("seconds", "message"), [(0, "no time passes"), (10, "takes 40 s or more, and within=30")]
 )
@@ -364,7 +362,7 @@ def test_a_plain_test_ends_an_endless_procedure(base, tank_simulation, seconds, 
         tank_simulation(machine=Shop).spin()
 
 
-@slow
+@pytest.mark.slow
 def test_a_plain_test_calls_a_procedure_with_its_arguments(base, tank_simulation):
     class Shop(base):
         @procedure(restart_after=5, count=st.integers(1, 5))
@@ -376,7 +374,7 @@ def test_a_plain_test_calls_a_procedure_with_its_arguments(base, tank_simulation
     assert replicas(cluster) == 5
 
 
-@slow
+@pytest.mark.slow
 def test_the_example_database_repeats_an_injection_without_a_search(base, monkeypatch):
     class Shop(base):
         faults = {"crash_node": 1}
@@ -393,7 +391,7 @@ def test_the_example_database_repeats_an_injection_without_a_search(base, monkey
     assert counterexample(Shop, database=database).machine.calls == first.machine.calls
 
 
-@slow
+@pytest.mark.costly
 def test_workers_cover_the_same_places(base, monkeypatch):
     class Shop(base):
         faults = {"crash_node": 1}
@@ -410,7 +408,7 @@ def test_workers_cover_the_same_places(base, monkeypatch):
     assert run_test(Shop) == alone
 
 
-@slow
+@pytest.mark.slow
 def test_an_argument_that_a_lost_reply_has_spoilt_fails_the_procedure(whole_search):
     class Join(FullMachine):
         control_plane = ControlPlaneConfig(hosts=1)

@@ -13,7 +13,7 @@ from wavetank.report.terminal import format_counterexample
 from wavetank.search.timelines.visits import SearchStage
 from wavetank.stateful import atomic, procedure, within_seconds
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.costly
 
 
 @pytest.fixture

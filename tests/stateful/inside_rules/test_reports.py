@@ -15,8 +15,6 @@ from wavetank.stateful.calls.rule_log import RuleLog
 from wavetank.stateful.traces.call_list import describe_calls
 from wavetank.stateful.user_code.call_sites import SourceLine
 
-slow = pytest.mark.slow
-
 SERVICE = """
 ---
 apiVersion: v1
@@ -74,7 +72,7 @@ def test_the_value_of_a_secret_is_hidden_before_a_line_is_cut(monkeypatch):
     assert "hun" not in line
 
 
-@slow
+@pytest.mark.slow
 def test_an_ignored_error_is_listed_also_in_a_replay(base):
     class Shop(base):
         @procedure(lost_replies=True)
@@ -93,7 +91,7 @@ def test_an_ignored_error_is_listed_also_in_a_replay(base):
     assert section(Shop.replay_trace(trace), "Calls") == section(trace, "Calls")
 
 
-@slow
+@pytest.mark.slow
 def test_no_usual_remedy_follows_a_procedure():
     class LastMember(FullMachine):
         control_plane = ControlPlaneConfig(hosts=1)
@@ -112,7 +110,7 @@ def test_no_usual_remedy_follows_a_procedure():
     assert "etcdctl.member_remove(1) -> failed: etcdserver" in section(trace, "Calls")
 
 
-@slow
+@pytest.mark.slow
 def test_a_pass_says_that_two_procedures_never_overlapped(base):
     class Shop(base):
         @procedure
@@ -143,7 +141,7 @@ def accepting(base, tmp_path):
     return Accepting
 
 
-@slow
+@pytest.mark.slow
 def test_an_accepted_outage_does_not_excuse_the_procedures_own(accepting):
     class Shop(accepting):
         @procedure
@@ -156,7 +154,7 @@ def test_an_accepted_outage_does_not_excuse_the_procedures_own(accepting):
     assert not section(trace, "To accept it")
 
 
-@slow
+@pytest.mark.costly
 def test_it_excuses_a_fault_that_is_injected_into_a_procedure(accepting):
     class Shop(accepting):
         faults = {"crash_node": 1}
@@ -170,7 +168,7 @@ def test_it_excuses_a_fault_that_is_injected_into_a_procedure(accepting):
     assert "inside rules: all 3 faults" in summary
 
 
-@slow
+@pytest.mark.slow
 def test_an_accepted_outage_that_is_over_excuses_nothing(accepting, tank_simulation):
     class Shop(accepting):
         @procedure

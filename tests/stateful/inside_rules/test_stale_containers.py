@@ -49,6 +49,7 @@ def stale(cluster, kind="Secret", **options):
     return [each.container for each in cluster.state.stale_containers(kind, "db", **options)]
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("machine", [KubeMachine, FullMachine])
 def test_a_rotation_needs_a_restart(tank_simulation, manifests, machine):
     cluster = tank_simulation(manifests, machine=machine)
@@ -176,6 +177,7 @@ def test_a_config_map_is_compared_by_its_data(tank_simulation, manifests):
         cluster.state.stale_containers("Deployment", "web")
 
 
+@pytest.mark.costly
 def test_a_final_assertion_finds_an_ignored_restart(manifests, no_margins):
     class Rotation(RunbookMachine):
         vary = ()

@@ -20,6 +20,7 @@ EXAMPLES = ROOT / "examples" / "runbooks"
 pytestmark = pytest.mark.slow
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("machine", "boot"),
     [(KubeMachine, 0), (KubeMachine, 400), (NetworkMachine, 30), (FullMachine, 70)],
@@ -79,6 +80,7 @@ def test_a_reboot_ends_the_crash_of_a_kubelet_but_no_partition(tank_simulation):
     assert not cluster.workers.wait_until_ready("n2", within=30)
 
 
+@pytest.mark.costly
 def test_wrong_names_are_reported(tank_simulation):
     cluster = tank_simulation(machine=FullMachine, control_plane=ControlPlaneConfig(hosts=1))
     assert cluster.workers.names() == ("n1", "n2", "n3")
@@ -97,6 +99,7 @@ class Cheap(RunbookMachine):
     max_disturbances = 1
 
 
+@pytest.mark.costly
 def test_the_search_refutes_a_short_wait(no_margins):
     class Impatient(Cheap):
         @procedure
@@ -109,6 +112,7 @@ def test_the_search_refutes_a_short_wait(no_margins):
     assert "a user reboots node n1" in cause
 
 
+@pytest.mark.costly
 def test_one_worker_boots_slowly(no_margins):
     class WaitsForTheLast(Cheap):
         @procedure
@@ -158,6 +162,7 @@ def test_a_pass_gives_a_range_only_for_what_it_has_varied():
     assert "boot 30 to 180 s" in summary
 
 
+@pytest.mark.costly
 def test_a_short_boot_is_tried_with_a_slow_start(no_margins):
     class ReliesOnTheBoot(Cheap):
         manifests = str(EXAMPLES / "node_pool.yaml")

@@ -239,7 +239,7 @@ def explanation_of_failure(*arguments, **options):
     return " ".join("\n".join(caught.value.__notes__).split())
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_machine_tries_a_slow_creation(tmp_path):
     documents = web(sleep=6, readinessProbe=TCP | {"periodSeconds": 1})
     durations = {"startup": 3, "endpoints": 1}
@@ -249,7 +249,7 @@ def test_a_machine_tries_a_slow_creation(tmp_path):
     run_machine(tmp_path, documents, durations=durations, vary=())
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     "options",
     [{"durations": {"startup": 10}}, {"behaviours": {"web:1": Behaviour(opens_after=10)}}],
@@ -259,7 +259,7 @@ def test_a_machine_tries_late_probes(tmp_path, options):
     assert "probe phase late" in explanation_of_failure(tmp_path, documents, **options)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("probe", "startup", "phase"), [(TCP, 24, "early"), (SLOW_LIVENESS, 58, "late")]
 )

@@ -119,7 +119,7 @@ def test_the_kernel_kills_by_qos_class_and_use(simulate_documents, proxy, uses, 
     assert cluster.state.get("Node", "n1").status.ready == "True"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_search_puts_the_pods_together_and_names_both(neighbours):
     cause = cause_of(counterexample(neighbours(PROXY, build())))
     assert "ran out of memory and hung" in cause
@@ -132,7 +132,7 @@ def test_a_pass_says_that_the_limits_prevent_the_fault(neighbours):
     assert "exhaust_memory cannot happen: in every run, each container had a memory" in summary
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     "documents",
     [
@@ -154,7 +154,7 @@ def test_the_cause_of_an_oom_kill_names_the_pod_that_grew(neighbours):
     assert " used up the 4Gi of n1" in cause
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("is_reduced", [False, True])
 def test_a_pod_that_packing_keeps_apart_is_brought_onto_the_node(neighbours, is_reduced):
     size = "requests: {cpu: 900m}, limits: {memory: 256Mi}"
@@ -165,7 +165,7 @@ def test_a_pod_that_packing_keeps_apart_is_brought_onto_the_node(neighbours, is_
     assert "it took down proxy-" in cause_of(trace)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("limits", "fix"),
     [

@@ -61,6 +61,7 @@ def test_a_deleted_node_holds_a_mounted_volume_for_six_minutes(start, timeout, l
     assert cluster.state.clock - began >= least
 
 
+@pytest.mark.costly
 def test_a_cause_names_the_deleted_node_that_holds_a_volume(start):
     cluster = start(CLAIM, *app("db", **MOUNTS_CLAIM))
     cluster.kubectl.delete_node("n1", drain_timeout=0)

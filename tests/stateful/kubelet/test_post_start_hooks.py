@@ -79,6 +79,7 @@ def test_a_failing_hook_restarts_its_container_with_backoff(
     assert bool(was_ready) == (not restarts)
 
 
+@pytest.mark.costly
 def test_a_machine_names_the_hook_as_the_cause(tmp_path):
     class Release(KubeMachine):
         manifests = manifest(tmp_path)

@@ -30,6 +30,7 @@ def test_a_restarted_container_waits_and_can_still_lose_readiness(with_pod):
     assert cluster.inject("lose_readiness", "default/p")
 
 
+@pytest.mark.costly
 def test_lost_readiness_outlasts_a_restart_and_can_recur(with_pod):
     probe = {"tcpSocket": {"port": 80}, "periodSeconds": 4}
     cluster = with_pod({"readinessProbe": probe})

@@ -57,7 +57,7 @@ def test_a_new_pod_is_never_ready_without_its_service(start, behaviours, probe):
     assert bool(restarts(cluster, "web")) == (probe == "startup")
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @SCRIPTED
 def test_a_start_that_waits_for_itself_survives_a_rollout_but_not_a_cold_start(start, behaviours):
     cluster = start(behaviours=behaviours, probe_needs={"web": "web"})

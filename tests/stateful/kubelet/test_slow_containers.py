@@ -32,6 +32,7 @@ def ready_images(cluster):
     return [pod.spec.containers[0].image for pod in cluster.state.serving_pods("web")]
 
 
+@pytest.mark.costly
 def test_a_rollout_to_a_slow_behaviour_completes(tank_simulation, app):
     slow = {"web:v2": Behaviour(opens_after=900)}
     cluster = tank_simulation(app(NODE, workload("Deployment")).manifests, behaviours=slow)

@@ -23,6 +23,7 @@ from wavetank.stateful.pass_warnings import NothingTested, WeakPassWarning
 pytestmark = pytest.mark.slow
 
 
+@pytest.mark.costly
 def test_nothing_listens_on_the_port_and_nothing_else_can():
     urls = []
     summary_of(lambda self: (urls.append(self.etcd_url), self.put("a", "1")), Etcd)
@@ -34,6 +35,7 @@ def test_nothing_listens_on_the_port_and_nothing_else_can():
         other.bind((url.hostname, url.port))
 
 
+@pytest.mark.costly
 def test_the_default_kubeconfig_is_the_tests_only_while_it_runs(monkeypatch):
     def read(self):
         assert os.environ["KUBECONFIG"] == self.kubeconfig
@@ -47,6 +49,7 @@ def test_the_default_kubeconfig_is_the_tests_only_while_it_runs(monkeypatch):
     assert os.environ["KUBECONFIG"] == os.environ["http_proxy"] == "another"
 
 
+@pytest.mark.costly
 def test_a_read_in_a_helper_selects_the_model_too():
     def list_config_maps(machine):
         assert request(machine.api_url, "GET", CONFIG_MAPS)[0] == 404
@@ -59,6 +62,7 @@ def _expect_missing(url):
     assert request(url, "POST", "/v3/kv/put", {"key": "YQ=="})[0] == 404
 
 
+@pytest.mark.costly
 def test_a_read_in_a_helper_of_concurrent_clients_starts_the_search_again():
     def go(machine):
         machine.concurrently(lambda: _expect_missing(machine.etcd_url))
@@ -68,6 +72,7 @@ def test_a_read_in_a_helper_of_concurrent_clients_starts_the_search_again():
     assert replays(trace, go, machines.Etcd)
 
 
+@pytest.mark.costly
 def test_a_helper_of_the_constructor_can_read_an_address():
     def connect(machine):
         return machine.etcd_url
@@ -101,10 +106,12 @@ class WithOwnAttributes(machines.Kube, Mixin):
         self.run_for(1)
 
 
+@pytest.mark.costly
 def test_an_own_attribute_wins_and_leaves_the_model_as_it_is():
     assert "go" in run_test(WithOwnAttributes)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("body", "cause"),
     [
@@ -127,16 +134,19 @@ def expects_error(self):
         urlopen(f"{self.api_url}{CONFIG_MAPS}/old")
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("body", [asserts_status, expects_error])
 def test_a_refusal_that_a_procedure_expects_is_no_empty_test(body):
     summary_of(body, Kube)
 
 
+@pytest.mark.costly
 def test_a_plain_test_whose_only_request_is_refused_passes(tank_simulation):
     machine = machine_of(lambda self: self.send("DELETE", f"{CONFIG_MAPS}/old"), Kube)
     assert tank_simulation(machine=machine).go()[0] == 404
 
 
+@pytest.mark.costly
 def test_a_write_that_is_always_invalid_gets_a_warning():
     def write(self):
         self.send("GET", CONFIG_MAPS)
@@ -146,6 +156,7 @@ def test_a_write_that_is_always_invalid_gets_a_warning():
         summary_of(write, Kube)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("base", "body", "feature"),
     [
@@ -158,6 +169,7 @@ def test_what_is_not_simulated_is_refused_by_name(base, body, feature):
         summary_of(body, base)
 
 
+@pytest.mark.costly
 def test_a_request_outside_a_procedure_is_refused():
     class InRule(Kube):
         @rule()

@@ -83,6 +83,7 @@ def test_a_lease_that_has_ended_is_named_with_its_keys(renews):
     assert format_brief_counterexample(trace)[-1].endswith(brief(trace, "Calls").splitlines()[-1])
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("blocks", [False, True])
 def test_a_sleep_that_blocks_the_loop_of_a_leases_holder_is_named(blocks):
     def go(self):
@@ -120,6 +121,7 @@ def test_a_lease_that_is_revoked_does_not_expire():
     assert "expires" not in "\n".join(format_brief_counterexample(failure_of(go)))
 
 
+@pytest.mark.costly
 def test_a_lease_object_that_is_not_renewed_is_named():
     def go(self):
         spec = {"holderIdentity": "a", "leaseDurationSeconds": 8}
@@ -132,6 +134,7 @@ def test_a_lease_object_that_is_not_renewed_is_named():
     assert cause.startswith("at 8 s, Lease default/leader (8 s) expires, since its holder a")
 
 
+@pytest.mark.costly
 def test_a_sleep_that_keeps_a_lease_object_from_being_renewed_is_named():
     async def go(self):
         spec = {"holderIdentity": "a", "leaseDurationSeconds": 8}
@@ -144,6 +147,7 @@ def test_a_sleep_that_keeps_a_lease_object_from_being_renewed_is_named():
     assert "has not renewed it; time.sleep(20) on line " in cause
 
 
+@pytest.mark.costly
 def test_an_injection_names_the_programs_line_and_not_the_tests():
     async def go(self):
         if self.kubectl.create(config_map("hits", n="0")):
@@ -157,6 +161,7 @@ def test_an_injection_names_the_programs_line_and_not_the_tests():
     assert "line " not in cause
 
 
+@pytest.mark.costly
 def test_a_broken_watch_of_kubernetes_names_the_event_that_it_has_missed():
     def go(self):
         api = client.CoreV1Api(connect(self))
@@ -176,6 +181,7 @@ def test_a_broken_watch_of_kubernetes_names_the_event_that_it_has_missed():
     assert " does not deliver DELETED b (resourceVersion " in cause
 
 
+@pytest.mark.costly
 def test_a_broken_watch_of_etcd_names_the_event_that_it_has_missed():
     async def go(self):
         async with aetcd.Client("127.0.0.1", urlsplit(self.etcd_url).port) as etcd:
@@ -199,6 +205,7 @@ def test_a_rejection_does_not_seem_to_precede_its_pod():
     assert text == "a kubelet will reject the next pod at admission once line 9 calls api.create"
 
 
+@pytest.mark.costly
 def test_the_pods_and_the_counts_of_a_job_are_named():
     def go(self):
         api = client.BatchV1Api(connect(self))
@@ -212,6 +219,7 @@ def test_the_pods_and_the_counts_of_a_job_are_named():
     assert "active=0, succeeded=0, failed=1, Failed (BackoffLimitExceeded)" in rows(trace)[-1]
 
 
+@pytest.mark.costly
 def test_a_pod_that_the_client_deletes_is_no_cause_but_its_last_call_is():
     def go(self):
         api = client.CoreV1Api(connect(self))
@@ -231,6 +239,7 @@ def test_a_pod_that_the_client_deletes_is_no_cause_but_its_last_call_is():
     assert "phase=Pending, Unschedulable (0/3 nodes are available" in cause
 
 
+@pytest.mark.costly
 def test_a_race_without_an_interruption_names_the_writes_their_file_and_the_users_functions():
     def decorated(function):
         @wraps(function)
@@ -263,6 +272,7 @@ def test_a_race_without_an_interruption_names_the_writes_their_file_and_the_user
     )
 
 
+@pytest.mark.costly
 def test_a_verbose_log_keeps_its_warning_and_displaces_no_call(caplog):
     def go(self):
         api = client.CoreV1Api(connect(self))
@@ -291,6 +301,7 @@ def test_a_verbose_log_keeps_its_warning_and_displaces_no_call(caplog):
     assert len(format_brief_counterexample(trace)) < 37
 
 
+@pytest.mark.costly
 def test_a_log_record_of_a_librarys_task_has_the_line_that_created_the_task():
     async def run_task():
         retrying = compile("async def retry(): log.warning('retrying')", "<library>", "exec")
@@ -327,6 +338,7 @@ def test_a_malformed_status_has_no_text(status):
     assert not list(describe_state("Pod", {"status": status}))
 
 
+@pytest.mark.costly
 def test_the_progress_counts_every_run(monkeypatch):
     monkeypatch.setattr("wavetank.engine.progress.SECONDS_BEFORE_PROGRESS", 0)
     monkeypatch.setattr("wavetank.engine.progress.REFRESH_SECONDS", 0)
@@ -344,6 +356,7 @@ def test_the_progress_counts_every_run(monkeypatch):
     assert counts[:-1] == list(range(len(counts) - 1))  # the last run only repeats the first
 
 
+@pytest.mark.costly
 def test_a_defect_in_a_wait_names_its_client_and_gets_no_further_replica(app):
     class Restart(app(deployment(replicas=3), machine=Kube)):
         fix_seconds = 60
@@ -388,6 +401,7 @@ def test_a_librarys_task_is_listed_when_it_has_ended():
     assert cause.startswith("at 3 s, a task of asyncio ends with TypeError at tasks.py:")
 
 
+@pytest.mark.costly
 def test_the_cause_names_the_line_at_which_a_library_has_raised():
     def go(self):
         api = client.CoreV1Api(connect(self))
@@ -399,6 +413,7 @@ def test_the_cause_names_the_line_at_which_a_library_has_raised():
     assert re.match(r"yaml raises ComposerError at composer.py:\d+\nthe last call of", cause)
 
 
+@pytest.mark.costly
 def test_a_client_has_the_name_of_a_librarys_function():
     def go(self):
         api = client.CoreV1Api(connect(self))

@@ -38,6 +38,7 @@ def core_api():
     return client.CoreV1Api(config.new_client_from_config())
 
 
+@pytest.mark.costly
 def test_a_write_has_no_effect_after_429_and_may_have_one_after_500():
     effects = set()
     answers = {}
@@ -68,6 +69,7 @@ def test_a_write_has_no_effect_after_429_and_may_have_one_after_500():
     assert "reason" not in status
 
 
+@pytest.mark.costly
 def test_a_run_has_one_failure():
     failures = set()
 
@@ -84,6 +86,7 @@ def test_a_run_has_one_failure():
     assert failures == {(), (0,), (429,), (500,)}
 
 
+@pytest.mark.costly
 def test_a_client_gives_up_before_a_slow_500():
     seen = set()
 
@@ -96,6 +99,7 @@ def test_a_client_gives_up_before_a_slow_500():
     assert seen == {(200, "1"), (429, "0"), (500, "0")}
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("code", [429, 500])
 def test_the_cause_names_the_status_and_the_trace_replays(code):
     def read(self):
@@ -108,6 +112,7 @@ def test_the_cause_names_the_status_and_the_trace_replays(code):
     assert replays(trace, read, Empty, lost_replies=True)
 
 
+@pytest.mark.costly
 def test_a_read_of_etcd_gets_unavailable_unless_it_is_serializable():
     seen = set()
 
@@ -122,6 +127,7 @@ def test_a_read_of_etcd_gets_unavailable_unless_it_is_serializable():
     assert errors == {(False, 503, 14, "etcdserver: leader changed")}
 
 
+@pytest.mark.costly
 def test_unavailable_reaches_a_client_of_grpc():
     async def get(port):
         async with aetcd.Client(port=port, host="127.0.0.1") as etcd:
@@ -138,6 +144,7 @@ def test_unavailable_reaches_a_client_of_grpc():
     assert replays(trace, read, Etcd, lost_replies=True)
 
 
+@pytest.mark.costly
 def test_a_read_in_the_tests_own_assertion_gets_no_injection():
     async def check_asynchronously():
         async with await kubernetes_asyncio.config.new_client_from_config() as connection:
@@ -155,6 +162,7 @@ def test_a_read_in_the_tests_own_assertion_gets_no_injection():
     assert "injection point" not in summary_of(check, Empty, lost_replies=True, restart_after=1)
 
 
+@pytest.mark.costly
 def test_a_read_of_etcd_in_the_tests_own_assertion_gets_no_injection():
     async def check(port):
         async with aetcd.Client(port=port, host="127.0.0.1") as etcd:
@@ -166,6 +174,7 @@ def test_a_read_of_etcd_in_the_tests_own_assertion_gets_no_injection():
     assert "Unavailable" not in summary_of(go, Etcd, lost_replies=True)
 
 
+@pytest.mark.costly
 def test_a_write_in_an_assertion_does():
     def write(self):
         assert core_api().create_namespaced_config_map("default", {"metadata": {"name": "a"}})
@@ -193,6 +202,7 @@ def with_an_assertion(api):
 """
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("folder", "function"),
     [
@@ -216,6 +226,7 @@ def test_so_does_a_read_of_the_code_that_an_assertion_calls(tmp_path, folder, fu
         summary_of(launch, Empty, lost_replies=True)
 
 
+@pytest.mark.costly
 def test_a_crashed_api_server_breaks_the_connections_of_a_library_but_answers_kubectl():
     class Crashing(Empty):
         faults = {"crash_api_server": 1}
@@ -232,6 +243,7 @@ def test_a_crashed_api_server_breaks_the_connections_of_a_library_but_answers_ku
     assert once(go, Crashing) == 503
 
 
+@pytest.mark.costly
 def test_so_does_one_that_crashes_while_it_waits_for_etcd():
     class WithControlPlane(Kube):
         config = None

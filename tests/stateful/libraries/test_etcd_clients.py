@@ -54,11 +54,13 @@ def two_deposits(work, **options):
     return go
 
 
+@pytest.mark.costly
 def test_the_with_statement_of_etcd3gw_goes_on_without_the_lock():
     calls = brief(failure_of(two_deposits(in_with_statement, pause=0), Etcd), "Calls")
     assert "etcd.put(balance=10) -> OK at revision" in calls
 
 
+@pytest.mark.costly
 def test_its_lock_excludes_unless_a_pause_outlasts_the_lease(monkeypatch):
     assert "schedules" in summary_of(two_deposits(after_acquiring, pause=0), Etcd)
     limit_search(monkeypatch, 15_000)  # the pauses come after the switches
@@ -67,6 +69,7 @@ def test_its_lock_excludes_unless_a_pause_outlasts_the_lease(monkeypatch):
     assert "which outlasts lease" in brief(caught.value.wavetank_trace, "Cause")
 
 
+@pytest.mark.costly
 def test_the_steps_of_a_replay_name_a_connection_by_its_owner():
     def go(self):
         self.put("a", "1")
@@ -94,11 +97,13 @@ def two_jobs(seconds):
     return go
 
 
+@pytest.mark.costly
 def test_the_lock_of_aetcd_waits_on_a_watch_but_only_for_ten_seconds():
     assert "schedules" in summary_of(two_jobs(1), Etcd)
     assert "etcd.watch(job" in brief(failure_of(two_jobs(15), Etcd), "Calls")
 
 
+@pytest.mark.costly
 def test_a_serializable_read_can_miss_the_write_of_another_client_but_not_its_own():
     def read_after_write(self, *, is_own):
         def writer():
@@ -119,6 +124,7 @@ def test_a_serializable_read_can_miss_the_write_of_another_client_but_not_its_ow
     assert interruptions(trace) == ["lagging follower"]
 
 
+@pytest.mark.costly
 def test_a_put_that_has_failed_can_arrive_after_the_next_one():
     def write_twice(self):
         for value in "12":
@@ -133,6 +139,7 @@ def test_a_put_that_has_failed_can_arrive_after_the_next_one():
     assert interruptions(trace) == ["lost request", "late write"]
 
 
+@pytest.mark.costly
 def test_a_call_of_grpc_fails_as_a_real_one_does():
     seen = set()
 
@@ -160,6 +167,7 @@ def watch_a(machine):
     return stub.Watch(each for each in [request])
 
 
+@pytest.mark.costly
 def test_a_watch_can_break():
     def follow(self):
         responses = watch_a(self)
@@ -174,6 +182,7 @@ def test_a_watch_can_break():
     assert interruptions(trace) == ["broken watch"]
 
 
+@pytest.mark.costly
 def test_the_events_of_a_watch_wait_while_its_client_is_cut_off():
     delays = set()
 
@@ -191,6 +200,7 @@ def test_the_events_of_a_watch_wait_while_its_client_is_cut_off():
     assert (min(delays), max(delays)) == (0, 10)
 
 
+@pytest.mark.costly
 def test_a_request_meets_the_faults_of_its_machine():
     class Crashing(Etcd):
         faults = {"crash": 1}
@@ -203,6 +213,7 @@ def test_a_request_meets_the_faults_of_its_machine():
     assert "crashes" in brief(failure_of(write, Crashing), "Calls")
 
 
+@pytest.mark.costly
 def test_a_call_of_aio_ends_at_its_deadline():
     async def read(port):
         async with grpc.aio.insecure_channel(f"127.0.0.1:{port}") as channel:
@@ -222,6 +233,7 @@ def test_a_call_of_aio_ends_at_its_deadline():
     assert seen == {(grpc.StatusCode.DEADLINE_EXCEEDED, 40)}
 
 
+@pytest.mark.costly
 def test_a_channel_from_before_the_procedure_is_simulated_until_the_test_ends():
     class WithStub(Etcd):
         def __init__(self):
@@ -248,6 +260,7 @@ def test_a_client_may_open_no_channel_to_another_address():
             summary_of(go, machines.Etcd)
 
 
+@pytest.mark.costly
 def test_the_date_differs_before_and_after_a_request():
     def go(self):
         before = datetime.now()
@@ -257,6 +270,7 @@ def test_the_date_differs_before_and_after_a_request():
     assert "held" in summary_of(go, Etcd)
 
 
+@pytest.mark.costly
 def test_a_report_describes_a_serializable_read_and_a_transaction_with_only_an_else():
     def go(self):
         key = encoded("a")
@@ -270,6 +284,7 @@ def test_a_report_describes_a_serializable_read_and_a_transaction_with_only_an_e
     assert "etcd.get(a, serializable)" in calls
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("method", "path", "body", "line"),
     [

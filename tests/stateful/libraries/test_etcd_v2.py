@@ -89,6 +89,7 @@ def answers(url):
     return found
 
 
+@pytest.mark.costly
 def test_the_answers_equal_those_of_etcd(tank_simulation):
     options = ("--enable-v2", "--heartbeat-interval=10", "--election-timeout=100")
     with run_etcd(find_binary(), *options) as etcd:
@@ -120,6 +121,7 @@ def contend(*, resumes):
     return go
 
 
+@pytest.mark.costly
 def test_a_watch_without_an_index_misses_a_release():
     go = contend(resumes=False)
     trace = failure_of(go, Etcd)
@@ -128,10 +130,12 @@ def test_a_watch_without_an_index_misses_a_release():
     assert replays(trace, go, Etcd)
 
 
+@pytest.mark.costly
 def test_a_watch_from_the_next_index_gets_the_release():
     assert "held" in summary_of(contend(resumes=True), Etcd)
 
 
+@pytest.mark.costly
 def test_a_retry_after_a_lost_reply_appends_twice():
     def go(self):
         for _ in range(2):
@@ -146,6 +150,7 @@ def test_a_retry_after_a_lost_reply_appends_twice():
     assert "etcd.create(/queue)" in brief(trace, "Cause")
 
 
+@pytest.mark.costly
 def test_a_stream_gets_each_event_except_refreshes_and_hidden_keys():
     def go(self):
         url = self.etcd_url
@@ -161,6 +166,7 @@ def test_a_stream_gets_each_event_except_refreshes_and_hidden_keys():
     assert "held" in summary_of(go, Etcd)
 
 
+@pytest.mark.costly
 def test_the_members_have_the_url_of_the_test():
     def go(self):
         assert request(self.etcd_url, "GET", "/v2/machines") == (200, self.etcd_url)
@@ -184,6 +190,7 @@ def test_a_password_is_in_no_report_or_trace(stored, compared):
     assert "sesame" not in "".join((*format_brief_counterexample(trace), dump_trace(trace)))
 
 
+@pytest.mark.costly
 def test_the_ttl_of_a_directory_is_refused_by_name():
     with pytest.raises(BadInput, match="TTL of a v2 directory is not simulated"):
         summary_of(lambda self: send(self.etcd_url, "PUT", "/d", dir="true", ttl=5), Etcd)

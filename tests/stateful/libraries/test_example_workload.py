@@ -9,7 +9,7 @@ from tests.stateful.libraries.machines import CONFIG_MAPS, Kube, open_response
 from wavetank import ControlPlaneConfig, KubeConfig
 from wavetank.core.errors import BadInput
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.costly
 
 CORE = "/api/v1/namespaces/default"
 APPS = "/apis/apps/v1/namespaces/default"

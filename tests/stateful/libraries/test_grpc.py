@@ -39,6 +39,7 @@ def real_results():
     return results
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("program", PROGRAMS, ids=lambda each: each.__name__)
 def test_a_program_sees_what_it_does_with_grpcio_and_etcd(program, real_results):
     seen = once(lambda self: list(program(urlsplit(self.etcd_url).netloc)), Etcd)
@@ -60,6 +61,7 @@ def channel_of(machine):
     return grpc.insecure_channel(f"127.0.0.1:{machine.port}")
 
 
+@pytest.mark.costly
 def test_an_answer_after_the_deadline_is_too_late_for_a_future_that_nobody_waits_for():
     def go(self):
         call = rpc.KVStub(channel_of(self)).Put.future(rpc.PutRequest(key=b"a"), timeout=3)
@@ -69,6 +71,7 @@ def test_an_answer_after_the_deadline_is_too_late_for_a_future_that_nobody_waits
     assert "complete" in summary_of(go, Etcd, lost_replies=True)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("is_async", [False, True])
 def test_a_pause_does_not_let_a_call_that_is_awaited_time_out(is_async):
     async def get(port):
@@ -88,6 +91,7 @@ def test_a_pause_does_not_let_a_call_that_is_awaited_time_out(is_async):
     assert "schedules" in summary_of(go, Etcd)
 
 
+@pytest.mark.costly
 def test_each_client_gets_its_callbacks_from_a_channel_that_they_share():
     def go(self):
         kv = rpc.KVStub(channel_of(self))
@@ -103,6 +107,7 @@ def test_each_client_gets_its_callbacks_from_a_channel_that_they_share():
     assert "schedules" in summary_of(go, Etcd)
 
 
+@pytest.mark.costly
 def test_a_failed_assertion_in_a_callback_fails_the_test():
     def check(call):
         assert call.result().count
@@ -114,6 +119,7 @@ def test_a_failed_assertion_in_a_callback_fails_the_test():
     assert "etcd.get(a)" in brief(failure_of(go, Etcd), "Calls")
 
 
+@pytest.mark.costly
 def test_run_until_can_wait_for_a_future():
     def go(self):
         call = rpc.KVStub(channel_of(self)).Range.future(GET)
@@ -123,6 +129,7 @@ def test_run_until_can_wait_for_a_future():
     assert once(go, Etcd) == grpc.StatusCode.OK
 
 
+@pytest.mark.costly
 def test_a_watch_that_is_dropped_is_cancelled():
     def go(self):
         responses = rpc.WatchStub(channel_of(self)).Watch(iter([WATCH]))
@@ -135,6 +142,7 @@ def test_a_watch_that_is_dropped_is_cancelled():
     assert "watch_events" not in brief(failure_of(go, Etcd), "Calls")
 
 
+@pytest.mark.costly
 def test_an_older_channel_of_aio_belongs_to_the_first_loop_of_each_run():
     channels = []
 
@@ -156,6 +164,7 @@ def test_an_older_channel_of_aio_belongs_to_the_first_loop_of_each_run():
     assert "complete" in summary_of(go, WithChannel, lost_replies=True)
 
 
+@pytest.mark.costly
 def test_messages_that_are_not_of_protobuf_are_refused():
     def go(self):
         channel_of(self).unary_unary("/etcdserverpb.KV/Range")(GET.SerializeToString())
@@ -164,6 +173,7 @@ def test_messages_that_are_not_of_protobuf_are_refused():
         summary_of(go, Etcd)
 
 
+@pytest.mark.costly
 def test_a_report_shows_the_bytes_that_are_not_text():
     def go(self):
         put = rpc.PutRequest(key="ключ".encode() + b"\xd0\xc0", value=b"\xffa\x00")

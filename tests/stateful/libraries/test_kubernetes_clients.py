@@ -57,6 +57,7 @@ def counting(add):
     return count
 
 
+@pytest.mark.costly
 def test_a_patch_without_a_version_loses_an_update_and_its_trace_passes_once_repaired():
     def go(self):
         counting(versions[-1])(self)
@@ -74,6 +75,7 @@ def test_a_patch_without_a_version_loses_an_update_and_its_trace_passes_once_rep
     assert f"client 2 (add_by_patch), line {line}  {patch}" in brief(trace, "Calls")
 
 
+@pytest.mark.costly
 def test_the_steps_of_a_replay_name_the_clients_as_the_report_does():
     focus = EventRanker.of(failure_of(counting(add_by_patch), Kube))
     steps = "\n".join(line for line, _ in format_folded_steps(focus))
@@ -81,10 +83,12 @@ def test_the_steps_of_a_replay_name_the_clients_as_the_report_does():
     assert "OpenAPI-Generator" not in steps
 
 
+@pytest.mark.costly
 def test_a_replace_that_retries_a_conflict_loses_none():
     assert "complete: " in summary_of(counting(add_by_replace), Kube)
 
 
+@pytest.mark.costly
 def test_urllib3_repeats_a_put_after_a_lost_reply_so_a_single_client_counts_twice():
     def count(self):
         self.prepare()
@@ -96,6 +100,7 @@ def test_urllib3_repeats_a_put_after_a_lost_reply_so_a_single_client_counts_twic
     assert "failed: the connection breaks" in calls and "failed: 409 Conflict" in calls
 
 
+@pytest.mark.costly
 def test_the_asynchronous_client_of_lightkube_loses_an_update():
     from lightkube import AsyncClient
     from lightkube.resources.core_v1 import ConfigMap
@@ -108,6 +113,7 @@ def test_the_asynchronous_client_of_lightkube_loses_an_update():
     assert interruptions(failure_of(counting(lambda: asyncio.run(add())), Kube)) == ["switch"]
 
 
+@pytest.mark.costly
 def test_kubernetes_asyncio_finds_the_default_kubeconfig_and_loses_an_update():
     import kubernetes_asyncio as library
 
@@ -146,6 +152,7 @@ WIDGETS = {
 }
 
 
+@pytest.mark.costly
 def test_the_dynamic_client_discovers_a_custom_resource(tmp_path):
     def create(self):
         connection = config.new_client_from_config(self.kubeconfig)
@@ -163,6 +170,7 @@ def test_the_dynamic_client_discovers_a_custom_resource(tmp_path):
     assert "api.list(widgets) -> 200, resourceVersion" in calls and 'spec={"n": 1}' in calls
 
 
+@pytest.mark.costly
 def test_the_dynamic_clients_cache_on_disk_leaves_a_test_repeatable(tmp_path):
     def read(self):
         connection = config.new_client_from_config(self.kubeconfig)
@@ -172,6 +180,7 @@ def test_the_dynamic_clients_cache_on_disk_leaves_a_test_repeatable(tmp_path):
     assert "its assertions held" in summary_of(read, Kube)
 
 
+@pytest.mark.costly
 def test_the_official_watch_raises_410():
     def follow(self):
         version = self.prepare()
@@ -205,6 +214,7 @@ def test_a_secret_is_read_back_as_written_but_is_in_no_report_or_trace():
     assert password not in text and in_base64 not in text
 
 
+@pytest.mark.costly
 def test_a_machine_can_keep_a_client_and_its_invariant_waits_for_each_response():
     class WithClient(Kube):
         def __init__(self):
@@ -226,6 +236,7 @@ def test_a_machine_can_keep_a_client_and_its_invariant_waits_for_each_response()
     assert "complete: " in summary_of(go, WithClient)
 
 
+@pytest.mark.costly
 def test_the_pool_of_a_client_keeps_no_run_alive(monkeypatch):
     """urllib3 registers the queue of each pool with a finalizer, and so with a module."""
 

@@ -12,7 +12,7 @@ from tests.stateful.concurrency.machines import brief, failure_of, interruptions
 from tests.stateful.libraries.machines import CONFIG_MAPS, Kube
 from wavetank import ControlPlaneConfig
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.costly
 
 NETWORK_ERRORS = (OSError, HTTPException)
 

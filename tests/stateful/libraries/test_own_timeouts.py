@@ -12,7 +12,7 @@ from urllib3.exceptions import HTTPError
 from tests.stateful.concurrency.machines import brief, failure_of
 from tests.stateful.libraries.test_causes import Empty, connect, rows
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.costly
 
 
 def events_of(machine, **options):

@@ -46,6 +46,7 @@ class Launcher(Kube):
         return [*lines, round(time.time() - began)]
 
 
+@pytest.mark.costly
 def test_a_log_grows_and_outlives_its_container():
     def go(self):
         self.start()
@@ -67,6 +68,7 @@ def test_a_log_grows_and_outlives_its_container():
     once(go, Launcher)
 
 
+@pytest.mark.costly
 def test_a_followed_log_ends_with_its_container():
     def go(self):
         self.start()
@@ -75,6 +77,7 @@ def test_a_followed_log_ends_with_its_container():
     assert once(go, Launcher) == [(0, "connected"), (30, "half done"), (60, "rows=42"), 60]
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("disturb", "end"),
     [
@@ -96,6 +99,7 @@ def test_an_interrupted_log_lacks_its_last_lines(disturb, end):
     assert once(go, Quick) == [(0, "etl reads monday"), (0, "connected"), end]
 
 
+@pytest.mark.costly
 def test_previous_is_the_run_before_a_restart():
     def go(self):
         self.start(restartPolicy="OnFailure")
@@ -111,6 +115,7 @@ def test_previous_is_the_run_before_a_restart():
     once(go, Launcher)
 
 
+@pytest.mark.costly
 def test_a_container_without_declared_lines_prints_one():
     def go(self):
         self.start(image="web:1", restartPolicy="Always")
@@ -119,6 +124,7 @@ def test_a_container_without_declared_lines_prints_one():
     assert once(go, Launcher) == ["container c of pod etl has started"]
 
 
+@pytest.mark.costly
 def test_the_errors_before_a_container_runs():
     def go(self):
         assert self.log() == (404, 'pods "etl" not found')
@@ -135,6 +141,7 @@ def test_the_errors_before_a_container_runs():
     once(go, Launcher)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("fault", "problem"), [("crash_node", "no route to host"), ("cut_node", "i/o timeout")]
 )
@@ -148,6 +155,7 @@ def test_a_dead_node_is_an_internal_error(fault, problem):
     assert ":10250/containerLogs/default/etl/c" in message and message.endswith(problem)
 
 
+@pytest.mark.costly
 def test_the_search_ends_a_log_early():
     def go(self):
         self.start()

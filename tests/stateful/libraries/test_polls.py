@@ -12,7 +12,7 @@ import pytest
 from tests.stateful.concurrency.machines import once
 from tests.stateful.libraries.machines import Etcd
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.costly
 
 POLLS = 20
 

@@ -14,7 +14,7 @@ from tests.stateful.concurrency.machines import machine_of, summary_of
 from tests.stateful.libraries.machines import Etcd, encoded, open_response, request
 from wavetank.programs.etcd.server import find_binary, run_etcd
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.costly
 
 A, B, C, Z = map(encoded, "abcz")
 BINARY = "/wCA"

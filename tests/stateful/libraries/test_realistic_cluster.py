@@ -57,6 +57,7 @@ def reasons(machine):
 # Nodes.
 
 
+@pytest.mark.costly
 def test_a_pod_that_needs_linux_and_ephemeral_storage_runs():
     def go(self):
         limits = {"resources": {"limits": {"ephemeral-storage": "1Gi"}}}
@@ -68,6 +69,7 @@ def test_a_pod_that_needs_linux_and_ephemeral_storage_runs():
     assert once(go, Empty) == "Running"
 
 
+@pytest.mark.costly
 def test_a_nodes_conditions_are_the_kubelets_and_its_heartbeat_stays_recent():
     def go(self):
         first = conditions_of(self, "n1")
@@ -88,6 +90,7 @@ def test_a_nodes_conditions_are_the_kubelets_and_its_heartbeat_stays_recent():
     assert {each["lastTransitionTime"] for each in first + last} == {"2026-01-01T00:00:00Z"}
 
 
+@pytest.mark.costly
 def test_a_new_heartbeat_time_does_not_keep_the_cluster_from_settling():
     def go(self):
         posted = conditions_of(self, "n1")
@@ -101,6 +104,7 @@ def test_a_new_heartbeat_time_does_not_keep_the_cluster_from_settling():
     once(go, Empty)
 
 
+@pytest.mark.costly
 def test_the_conditions_follow_a_node_that_stops_and_returns():
     def go(self):
         posted = conditions_of(self, "n1")[-1]["lastHeartbeatTime"]
@@ -130,6 +134,7 @@ def test_uids_are_distinct_ascending_uuids_even_when_shortened():
     assert len({name_suffix("x-", count) for count in range(3000)}) == 3000
 
 
+@pytest.mark.costly
 def test_an_object_has_one_name_and_one_uid_everywhere():
     def go(self):
         created = self.send("POST", CONFIG_MAPS, {"metadata": {"generateName": "x-"}})[1]
@@ -149,6 +154,7 @@ def test_an_object_has_one_name_and_one_uid_everywhere():
     assert all(re.fullmatch(r"web-\w+-\d", name) for name in once(go, Kube))
 
 
+@pytest.mark.costly
 def test_each_run_of_a_container_has_its_own_id():
     def go(self):
         self.send("POST", PODS, pod("p", "crashes:1"))
@@ -174,6 +180,7 @@ def test_each_run_of_a_container_has_its_own_id():
 # Errors.
 
 
+@pytest.mark.costly
 def test_a_status_has_the_real_text():
     def go(self):
         self.send("POST", PODS, pod("fine"))
@@ -197,6 +204,7 @@ def test_a_status_has_the_real_text():
     ]
 
 
+@pytest.mark.costly
 def test_a_pod_in_a_new_namespace_gets_its_token_and_runs():
     def go(self):
         self.send("POST", "/api/v1/namespaces", {"metadata": {"name": "new"}})
@@ -209,6 +217,7 @@ def test_a_pod_in_a_new_namespace_gets_its_token_and_runs():
     assert once(go, Empty) == "Running"
 
 
+@pytest.mark.costly
 def test_a_claim_gets_the_default_class_and_a_pod_waits_for_its_claim():
     def go(self):
         volumes = [{"name": "d", "persistentVolumeClaim": {"claimName": "data"}}]
@@ -225,6 +234,7 @@ def test_a_claim_gets_the_default_class_and_a_pod_waits_for_its_claim():
     assert once(go, Empty) == "Running"
 
 
+@pytest.mark.costly
 def test_an_object_that_is_too_large_for_etcd_is_refused():
     def go(self):
         def site(size):
@@ -255,6 +265,7 @@ def test_an_object_that_is_too_large_for_etcd_is_refused():
 # Events.
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("base", [Empty, Replicated])
 def test_a_pending_pod_is_explained_by_its_events(base):
     def go(self):
@@ -267,6 +278,7 @@ def test_a_pending_pod_is_explained_by_its_events(base):
     assert "Insufficient cpu" in event["message"]
 
 
+@pytest.mark.costly
 def test_a_watch_gets_each_event_when_it_occurs_and_a_repeat_raises_its_count():
     def go(self):
         self.send("POST", PODS, pod("p", "crashes:1"))
@@ -285,6 +297,7 @@ def test_a_watch_gets_each_event_when_it_occurs_and_a_repeat_raises_its_count():
     once(go, Empty)
 
 
+@pytest.mark.costly
 def test_a_deleted_event_returns_only_if_it_recurs():
     def go(self):
         self.send("POST", PODS, pod("p", "crashes:1"))
@@ -299,6 +312,7 @@ def test_a_deleted_event_returns_only_if_it_recurs():
     assert "Scheduled" not in later
 
 
+@pytest.mark.costly
 def test_events_that_occur_before_an_outage_are_stored_after_it():
     def go(self):
         self.send("POST", PODS, pod("p"))
@@ -313,6 +327,7 @@ def test_events_that_occur_before_an_outage_are_stored_after_it():
     assert {"Scheduled", "Started"} <= set(once(go, Replicated))
 
 
+@pytest.mark.costly
 def test_the_default_roles_and_priority_classes_exist():
     def go(self):
         classes = self.send("GET", "/apis/scheduling.k8s.io/v1/priorityclasses")[1]["items"]
@@ -322,6 +337,7 @@ def test_the_default_roles_and_priority_classes_exist():
     assert once(go, Empty) == (2, 200)
 
 
+@pytest.mark.costly
 def test_the_trace_of_code_that_reads_events_replays():
     class Unvaried(Kube):
         config = KubeConfig(objects=())

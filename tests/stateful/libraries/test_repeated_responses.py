@@ -16,7 +16,7 @@ from wavetank.http_api import handler, wire
 from wavetank.model.apiserver import verbs
 from wavetank.stateful.calls.concurrency import watchdog
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.costly
 
 PODS = "/api/v1/namespaces/default/pods"
 POLLS = 12

@@ -13,7 +13,7 @@ from wavetank.model.apiserver.rbac import AccessAttributes
 from wavetank.stateful.libraries.kube_uses import use_of
 from wavetank.stateful.uses import NO_USE, Use
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.costly
 
 PODS = "/api/v1/namespaces/default/pods"
 SITES = "/apis/example.com/v1/namespaces/default/sites"

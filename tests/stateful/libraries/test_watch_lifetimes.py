@@ -66,6 +66,7 @@ def stream(events, **options):
     return events.stream(api.list_namespaced_secret, "default", **options)
 
 
+@pytest.mark.costly
 def test_another_thread_stops_a_watch():
     def go(self):
         def follow():
@@ -84,6 +85,7 @@ def test_another_thread_stops_a_watch():
     assert once(go, Empty) == 0
 
 
+@pytest.mark.costly
 def test_a_client_lasts_while_a_librarys_thread_reads_a_watch():
     def go(self):
         def start_informer():
@@ -97,6 +99,7 @@ def test_a_client_lasts_while_a_librarys_thread_reads_a_watch():
     assert once(go, Empty) == 30
 
 
+@pytest.mark.costly
 def test_no_pool_reuses_the_connection_of_a_watch_that_has_ended():
     def go(self):
         async def write_asynchronously():
@@ -119,6 +122,7 @@ def test_no_pool_reuses_the_connection_of_a_watch_that_has_ended():
     assert once(go, Empty) == [201] * 4
 
 
+@pytest.mark.costly
 def test_a_watch_gets_a_bookmark_each_minute_and_at_its_end():
     def go(self):
         query = f"resourceVersion={self.prepare()}&allowWatchBookmarks=true&timeoutSeconds=150"
@@ -127,6 +131,7 @@ def test_a_watch_gets_a_bookmark_each_minute_and_at_its_end():
     assert once(go, Empty) == [(60, "BOOKMARK"), (120, "BOOKMARK"), (150, "BOOKMARK"), (150, "end")]
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("bookmarks", [0, 30])
 def test_the_server_ends_a_watch_without_a_timeout_after_half_an_hour(bookmarks):
     def go(self):
@@ -138,6 +143,7 @@ def test_the_server_ends_a_watch_without_a_timeout_after_half_an_hour(bookmarks)
     assert len(events[:-1]) == bookmarks
 
 
+@pytest.mark.costly
 def test_a_client_that_only_gets_bookmarks_may_wait_for_a_long_timeout():
     def go(self):
         query = f"resourceVersion={self.prepare()}&allowWatchBookmarks=true&timeoutSeconds=4000"
@@ -146,6 +152,7 @@ def test_a_client_that_only_gets_bookmarks_may_wait_for_a_long_timeout():
     assert once(go, Empty)[-1] == (4000, "end")
 
 
+@pytest.mark.costly
 def test_bookmarks_wait_while_their_client_is_cut_off():
     seen = set()
 
@@ -161,6 +168,7 @@ def test_bookmarks_wait_while_their_client_is_cut_off():
     assert min(seen) == 60 and max(seen) >= 70
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("has_bookmarks", [False, True])
 def test_a_client_that_keeps_reopening_a_quiet_watch_never_finishes(has_bookmarks):
     def go(self):
@@ -171,6 +179,7 @@ def test_a_client_that_keeps_reopening_a_quiet_watch_never_finishes(has_bookmark
         once(go, Empty)
 
 
+@pytest.mark.costly
 def test_a_watch_ends_with_its_definition():
     def go(self):
         def delete():
@@ -187,6 +196,7 @@ def test_a_watch_ends_with_its_definition():
     assert once(go, Empty) == [(0, "ADDED"), (5, "DELETED"), (5, "end")]
 
 
+@pytest.mark.costly
 def test_a_continue_token_expires_five_minutes_after_the_first_page():
     def go(self):
         def page(token=""):
@@ -220,6 +230,7 @@ def wait_for_secret(**options):
     return go
 
 
+@pytest.mark.costly
 def test_a_client_without_a_read_timeout_waits_forever_for_a_silent_watch():
     go = wait_for_secret()
     trace = failure_of(go, Empty, silent_watches=True)
@@ -231,11 +242,13 @@ def test_a_client_without_a_read_timeout_waits_forever_for_a_silent_watch():
     assert replays(trace, go, Empty, silent_watches=True)
 
 
+@pytest.mark.costly
 def test_a_read_timeout_notices_it():
     summary = summary_of(wait_for_secret(_request_timeout=70), Empty, silent_watches=True)
     assert "silent watches at 1 injection point" in summary
 
 
+@pytest.mark.costly
 def test_only_a_test_with_a_watch_lists_silence_as_not_tried():
     def untried(go, **options):
         lines = summary_of(go, Empty, **options).splitlines()
@@ -301,6 +314,7 @@ def read_with_aiohttp(url):
     asyncio.run(read())
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("read", [read_with_a_socket, read_with_aiohttp])
 def test_tcp_keep_alive_notices_a_silent_watch(read):
     seen = set()
@@ -331,6 +345,7 @@ def watch_etcd(*options):
     return go
 
 
+@pytest.mark.costly
 def test_a_silent_watch_of_etcd_needs_the_pings_of_grpc():
     assert interruptions(failure_of(watch_etcd(), Etcd, silent_watches=True)) == ["silent watch"]
     with_pings = watch_etcd(("grpc.keepalive_time_ms", 5000))

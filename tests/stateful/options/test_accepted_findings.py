@@ -115,20 +115,20 @@ def test_requests_that_a_drain_drops_beside_a_serving_pod_have_their_own_trigger
     assert (play(drain, documents=app("db", sleep=0)) is not None) == is_accepted
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_an_accepted_outage_does_not_excuse_a_later_one(play):
     accept("drain-outage")
     documents = app("db", 1, strategy="Recreate")
     assert play(drain, documents=documents) and not play(drain, rollout, documents=documents)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_harmless_operation_does_not_revoke_an_acceptance(play):
     accept("drain-outage")
     assert play(rollout, drain) and play(lambda cluster: (drain(cluster), rollout(cluster)))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_another_rollout_during_a_surge_does_not_revoke_an_acceptance(play):
     def overlap(cluster):
         rollout(cluster)
@@ -186,7 +186,7 @@ def run(tmp_path, documents):
     run_machine_test(Shop, few)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_failure_says_how_to_accept_it_and_the_search_goes_on(tmp_path):
     entries = []
     for _ in range(2):
@@ -201,7 +201,7 @@ def test_a_failure_says_how_to_accept_it_and_the_search_goes_on(tmp_path):
     run(tmp_path, app("db", 1) + app("queue", 1))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_pass_names_accepted_and_obsolete_entries(tmp_path):
     accept(
         {"id": "node-loss-outage", "object": DB, "reason": "restored from a backup"},

@@ -30,7 +30,7 @@ spec:
 """
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_converge_waits_for_slow_containers(tank_simulation, app):
     cluster = tank_simulation(app(web(PROBE)).manifests, durations={"startup": 200})
     cluster.kubectl.set_image("web", "web:v2")
@@ -38,7 +38,7 @@ def test_converge_waits_for_slow_containers(tank_simulation, app):
     assert cluster.converge()
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_converge_gives_up_on_a_container_that_never_starts_in_time(tank_simulation, app):
     manifests = app(
         web(f"{PROBE}, livenessProbe: {{tcpSocket: {{port: 80}}}}", replicas=1)
@@ -48,7 +48,7 @@ def test_converge_gives_up_on_a_container_that_never_starts_in_time(tank_simulat
     assert not cluster.converge()
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("exit_code", [None, 1])
 def test_a_long_job_violates_no_built_in_invariant(tank_simulation, app, exit_code):
     manifests = app(job(exit_code)).manifests
@@ -58,7 +58,7 @@ def test_a_long_job_violates_no_built_in_invariant(tank_simulation, app, exit_co
     assert (status.succeeded, status.failed) == ((0, 2) if exit_code else (1, 0))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_long_shutdown_violates_no_built_in_invariant(tank_simulation, app):
     manifest = web(PROBE, strategy="Recreate", pod="\n      terminationGracePeriodSeconds: 900")
     cluster = tank_simulation(app(manifest).manifests, durations={"shutdown": 800})
@@ -73,7 +73,7 @@ def test_apply_merges_alike_under_all_assumptions(app):
     assert test.cluster.setup_under(Assumptions(("startup",))).sources == test.setup().sources != {}
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("no_margins", "only_singles")
 def test_the_image_after_one_with_a_behaviour_has_durations(app):
     options = {"behaviours": {"web:v1": Behaviour(memory="10Mi")}, "vary": ["durations"]}
@@ -101,14 +101,14 @@ def test_a_lag_beyond_the_limit_is_refused(tank_simulation, app):
         tank_simulation(app(web(), SERVICE).manifests, durations={"endpoints": 301})
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_lag_of_a_configuration_has_a_threshold(app):
     options = {"ok": requests_succeed("web"), "config": KubeConfig(endpoint_lag=9), "vary": ()}
     trace = counterexample(released(app(one_pod(pre_stop(4)), SERVICE), margins=True, **options))
     assert "reach the proxies in under 4 s" in sections(trace)["Margin"][0]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_trace_stays_packed_if_its_placement_is_renamed(app):
     machine = released(app(web(PROBE, replicas=3)), faults={"crash_node": 1}, vary=["placement"])
     trace = counterexample(machine)
@@ -116,7 +116,7 @@ def test_a_trace_stays_packed_if_its_placement_is_renamed(app):
     assert machine.replay_trace(evolve(trace, machine=renamed)).outcome == "same"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("only_singles")
 def test_the_summary_says_what_the_search_for_placements_left_out(app, monkeypatch):
     monkeypatch.setattr("wavetank.search.assumptions.placement_trials.MAX_CLASSES", 0)
@@ -127,7 +127,7 @@ def test_the_summary_says_what_the_search_for_placements_left_out(app, monkeypat
     )
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_generated_cluster_says_that_nothing_was_varied():
     class Generated(KubeMachine):
         pass

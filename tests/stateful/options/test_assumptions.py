@@ -74,14 +74,14 @@ def never_overlapping(base, **options):
     return type("Report", (base,), {"runs_alone": invariant()(runs_alone), **options})
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("no_margins")
 def test_a_rollout_needs_a_readiness_probe(app):
     assert counterexample(released(app(one_pod()))).machine.assumptions == ("startup=longest",)
     assert "with slow start-up" in run_test(released(app(web(PROBE))))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("only_singles")
 def test_the_former_assumptions_pass_and_say_so(app):
     summary = run_test(released(app(web()), vary=()))
@@ -89,7 +89,7 @@ def test_the_former_assumptions_pass_and_say_so(app):
     assert "assumed: start-up 0 s, shutdown 0 s" in summary
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("only_singles")
 def test_a_pass_states_its_ranges_and_placements(app):
     summary = run_test(released(app(web(PROBE)), durations={"web": {"startup": (5, 60)}}))
@@ -97,13 +97,13 @@ def test_a_pass_states_its_ranges_and_placements(app):
     assert "packed on node n1: the one disturbance" in summary
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_test_without_timelines_says_that_nothing_was_varied(app):
     summary = run_test(released(app(web()), max_disturbances=0), examples=5, stateful_step_count=20)
     assert "neither durations nor placement were varied" in summary
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("no_margins")
 def test_the_outage_of_recreate_is_shutdown_and_startup(app):
     base, durations = (
@@ -115,7 +115,7 @@ def test_the_outage_of_recreate_is_shutdown_and_startup(app):
     run_test(released(base, outage=24, durations=durations))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("no_margins")
 def test_the_default_startup_is_one_that_the_liveness_probe_allows(app):
     base = app(one_pod(f"{PROBE}, {LIVENESS}", strategy="Recreate"))
@@ -123,7 +123,7 @@ def test_the_default_startup_is_one_that_the_liveness_probe_allows(app):
     assert brief_counterexample(released(base, outage=600, durations={"web": {"startup": 40}}))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("no_margins")
 def test_runs_of_a_cron_job_overlap_unless_the_manifest_prevents_it(app):
     assert counterexample(never_overlapping(app(cron_job(), node("n1")))).machine.assumptions == (
@@ -136,13 +136,13 @@ def test_runs_of_a_cron_job_overlap_unless_the_manifest_prevents_it(app):
     assert "an interrupted run fails" in summary
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_unconstrained_replicas_share_a_node(app):
     trace = brief_counterexample(released(app(web(PROBE, replicas=3)), faults={"crash_node": 1}))
     assert trace.machine.assumptions == ("placement=packed on node n1",)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_trace_replays_under_its_assumptions_with_the_present_options(app):
     machine = released(app(one_pod()))
     trace = brief_counterexample(machine)
@@ -150,7 +150,7 @@ def test_a_trace_replays_under_its_assumptions_with_the_present_options(app):
     assert released(app(one_pod(PROBE))).replay_trace(trace).outcome == "holds"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_example_database_keeps_the_assumptions(app):
     machine, database = released(app(one_pod())), InMemoryExampleDatabase()
     first = brief_counterexample(machine, database=database)
@@ -158,7 +158,7 @@ def test_the_example_database_keeps_the_assumptions(app):
     assert again.actions == first.actions
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_plain_test_is_instant_unless_it_asks(tank_simulation, app):
     def seconds_to_recover(**options):
         cluster = tank_simulation(app(web(PROBE, strategy="Recreate")).manifests, **options)
@@ -207,7 +207,7 @@ def test_assumptions_survive_as_text():
     assert Assumptions.from_words(assumptions.words()) == assumptions
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_probes_initial_delay_counts_even_if_the_container_starts_at_once(app):
     probe = "readinessProbe: {tcpSocket: {port: 80}, initialDelaySeconds: 15, periodSeconds: 5}"
     base, options = app(web(probe, strategy="Recreate")), {"vary": ["durations"], "outage": 10}
@@ -217,7 +217,7 @@ def test_a_probes_initial_delay_counts_even_if_the_container_starts_at_once(app)
     assert not [each for each in trace.explanation if each.title == "Margin"]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_fault_is_placed_in_the_last_second_of_a_startup(app):
     class Starting(app(web(PROBE, replicas=1))):
         start_converged, max_disturbances, vary = False, 1, ()

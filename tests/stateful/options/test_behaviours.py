@@ -55,7 +55,7 @@ def test_a_wrong_form_is_explained(tank_simulation, app, behaviours, message):
         tank_simulation(machine=app(deployment()), behaviours=behaviours)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_only_an_image_that_nothing_uses_is_reported(app):
     class Release(app(deployment(replicas=1))):
         behaviours = {"web:v2": Behaviour(opens_after=1), "wbe:v1": Behaviour()}
@@ -84,7 +84,7 @@ def restarts(cluster):
     return cluster.state.pods_of("web")[0].status.container_statuses[0].restart_count
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_slow_responses_fail_only_the_probes_that_follow(tank_simulation, app):
     cluster = tank_simulation(machine=loaded_app(app, f"readinessProbe: {PROBE}"))
     cluster.run_for(100)
@@ -121,7 +121,7 @@ def test_memory_within_the_limit_is_harmless(tank_simulation, app, sizes):
     assert restarts(cluster) == 0
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_memory_above_the_limit_is_explained_and_replayed(app, tmp_path):
     class Burst(loaded_app(app, "resources: {limits: {memory: 256Mi}}")):
         @rule()

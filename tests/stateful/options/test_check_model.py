@@ -83,7 +83,7 @@ def checks_built_ins(machine):
     return not all(map(is_users, load_machine_setup(machine).start.checker.invariants))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_pass_says_that_the_model_was_not_checked(shop):
     shop = partial(shop, user_operations=["cordon"])
     summary = run_test(shop(check_model=False))
@@ -138,7 +138,7 @@ def test_no_deferred_invariant_is_a_claim_about_manifests(name):
     } == set()
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_application_that_cannot_recover_fails_and_its_trace_replays(shop):
     machine = shop(WEBHOOK, faults={"crash_node": 1})
     trace = brief_counterexample(machine)
@@ -146,7 +146,7 @@ def test_application_that_cannot_recover_fails_and_its_trace_replays(shop):
     assert machine.replay_trace(trace).outcome == "same"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_pass_says_what_did_not_converge(shop):
     nowhere = deployment("big", 1, pod="\n      nodeSelector: {disk: none}")
     node = "\napiVersion: v1\nkind: Node\nmetadata: {name: n1}\n"
@@ -155,7 +155,7 @@ def test_pass_says_what_did_not_converge(shop):
     assert "not converged at the end of" in summary and "Deployment default/big" in summary
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_teardown_sees_the_recovered_cluster(shop):
     seen = []
 
@@ -187,7 +187,7 @@ def test_counterexample_that_violates_a_built_in_invariant_has_a_warning(shop):
     assert "Warning" not in [each.title for each in counterexample(unchecked).explanation]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("faulty_model")
 @pytest.mark.parametrize("max_disturbances", [0, 1], ids=["random run", "timeline"])
 def test_violation_beside_a_true_claim_is_shrunk_and_replays(shop, max_disturbances):
@@ -197,7 +197,7 @@ def test_violation_beside_a_true_claim_is_shrunk_and_replays(shop, max_disturban
     assert machine.replay_trace(trace).outcome == "same"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("faulty_model")
 @pytest.mark.parametrize("max_disturbances", [0, 1], ids=["random run", "timeline"])
 @pytest.mark.parametrize("has_runner", [True, False])
@@ -224,7 +224,7 @@ def test_stored_failure_of_a_built_in_invariant_fails_again(shop, max_disturbanc
         wanted = settings(wanted, phases=[Phase.reuse])
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_pass_without_them_imports_no_built_in_invariant(tmp_path):
     (tmp_path / "app.yaml").write_text(deployment(replicas=1))
     (tmp_path / "shop.py").write_text(
@@ -243,7 +243,7 @@ def test_pass_without_them_imports_no_built_in_invariant(tmp_path):
     assert done.stdout == "[]\n", done.stderr
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_only_the_claims_are_checked_after_a_fault_that_kubernetes_does_not_tolerate(shop):
     class Restored(shop()):
         @procedure

@@ -41,7 +41,7 @@ def in_behaviours(accepts):
     return {"behaviours": {"web:1": behaviour}, "durations": {"endpoints": 2}}
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("declare", [in_durations, for_all_workloads, in_behaviours])
 def test_a_closing_server_needs_a_pre_stop_hook(start, declare):
     assert failures_after_a_deletion(start(**declare(False))) == {"pod not listening"}
@@ -78,7 +78,7 @@ ONLY_SHUTDOWN = {"durations": {"web": {"shutdown": 25}, "endpoints": 2}}
 UNDECLARED = [(ONLY_SHUTDOWN, IN_DURATIONS), (in_behaviours(None), IN_BEHAVIOUR)]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("vary", [(), ("durations",)])
 @pytest.mark.parametrize(("options", "advice"), UNDECLARED, ids=["durations", "behaviour"])
 def test_a_machine_fails_if_its_claim_depends_on_accepting(tmp_path, options, advice, vary):
@@ -89,7 +89,7 @@ def test_a_machine_fails_if_its_claim_depends_on_accepting(tmp_path, options, ad
         run_machine(tmp_path, app(sleep=5), vary=vary, **options)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_declaration_settles_a_machine(tmp_path):
     run_machine(tmp_path, app(sleep=0), **in_durations(True))
     with pytest.raises(AssertionError) as caught:

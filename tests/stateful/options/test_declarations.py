@@ -148,7 +148,7 @@ def test_a_declared_pod_can_lose_readiness(tank_simulation, manifest, probe, dec
     assert cluster.state.serving_pods("web")
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_search_makes_a_declared_pod_unready(manifest):
     class Web(KubeMachine):
         manifests = manifest(web="memory=100Mi")
@@ -208,7 +208,7 @@ def test_a_converged_start_waits_until_a_ready_container_serves(tank_simulation,
     assert not cluster.state.failing_requests("web")
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_tcp_probe_passes_before_the_container_serves(tank_simulation, manifest):
     def roll_out(probe):
         path = manifest(probe, web="opens_after=1 serves_after=12 stops_in=0")

@@ -184,7 +184,7 @@ def test_every_kind_has_an_unused_object():
     assert {each.kind for each in KIND_TABLE} - kinds == WITHOUT_UNUSED_FORM
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("scenario", VERDICTS)
 def test_unused_objects_of_all_kinds_change_no_verdict(start, scenario):
     assert scenario(lambda *objects: start(*objects, *UNUSED)) == VERDICTS[scenario]
@@ -203,7 +203,7 @@ def test_applying_an_unused_object_changes_no_verdict(start, scenario, unused):
     assert scenario(start_and_apply) == VERDICTS[scenario]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     "objects",
     [
@@ -293,7 +293,7 @@ def test_an_applied_spread_that_honours_taints_ignores_a_cordoned_node(start):
     assert nodes_of(cluster) == ["a", "a"]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_pass_states_what_is_assumed(app):
     web = web_with_claim()
     web["spec"]["template"]["spec"]["priorityClassName"] = "high"
@@ -314,7 +314,7 @@ def test_a_pass_states_what_is_assumed(app):
     assert re.search(r"StorageClass nfs \(.*all nodes can mount", summary)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_failure_names_the_assumed_attachment_and_needs_a_default_cluster(app):
     class Crashed(app(as_text([claim(), web_with_claim()]))):
         faults, vary, fix_seconds = {"crash_node": 1}, (), 0

@@ -121,7 +121,7 @@ def test_a_trace_can_store_the_old_revisions(save):
     assert from_json_data(KubeConfig, to_json_data(config, terse=True), "a trace", "$") == config
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("kind", "strategy"),
     [

@@ -36,7 +36,7 @@ def failure_trace(machine):
     return failure.value.wavetank_trace
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_trace_replays_in_the_cluster_that_was_drawn():
     trace = failure_trace(NoJobPods)
     assert "Job" in {each.kind for each in trace.config.objects}

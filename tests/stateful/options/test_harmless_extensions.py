@@ -112,6 +112,7 @@ def is_terminating(plane):
     return any(each.metadata.deletion_timestamp for each in plane.objects("Pod"))
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("extension", CLUSTER_EXTENSIONS)
 @pytest.mark.parametrize("base", [KubeMachine, NetworkMachine, FullMachine, RunbookMachine])
 def test_cluster_with_manifests(app, break_model, base, extension):
@@ -149,6 +150,7 @@ def test_failure_of_liveness(app, break_model, extension):
 PAIR = {"user_operations": ["cordon", "delete_pod"], "max_user_operations": 2, "vary": ()}
 
 
+@pytest.mark.costly
 def test_pairs_keep_them_without_manifests_or_on_request(app, break_model):
     break_model("kube", lambda plane: is_cordoned(plane) and is_terminating(plane))
     body = EXTENSIONS["invariant"]("kube") | PAIR

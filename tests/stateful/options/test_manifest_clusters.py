@@ -26,7 +26,7 @@ spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
 """
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_apply_tries_the_working_directory_and_then_the_test_file(app, tmp_path, monkeypatch):
     tests, elsewhere = tmp_path / "tests", tmp_path / "elsewhere"
     tests.mkdir()
@@ -68,7 +68,7 @@ def test_a_spread_that_honours_taints_ignores_a_cordoned_node(tank_simulation, a
     assert cluster.converge()
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_trace_saved_without_the_taint_controller_replays(app, monkeypatch):
     def machine():
         class Drained(app(deployment(replicas=1, pod=SPREAD))):
@@ -94,7 +94,7 @@ def test_a_trace_saved_without_the_taint_controller_replays(app, monkeypatch):
     assert machine().replay_trace(trace).outcome == "same"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("machine", [KubeMachine, FullMachine])
 def test_a_deleted_claim_stays_until_its_pod_has_gone(tank_simulation, app, machine):
     manifests = app(deployment(replicas=1, pod=VOLUME), CLAIM).manifests
@@ -110,7 +110,7 @@ def test_a_deleted_claim_stays_until_its_pod_has_gone(tank_simulation, app, mach
     assert not claims()
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_trace_with_a_protected_claim_replays(app):
     class Deleted(app(deployment(replicas=1, pod=VOLUME), CLAIM)):
         vary = ()

@@ -56,27 +56,32 @@ def releasing(dump, new):
     return Release
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("nodes", [[node("n1")], []], ids=["nodes", "no nodes"])
 def test_a_new_probe_does_not_shorten_it(tmp_path, nodes):
     dump = write_dump(tmp_path, web(READY), *nodes)
     assert violated_claim(releasing(dump, web(READY | LIVE))) == "ends"
 
 
+@pytest.mark.costly
 def test_the_probe_of_another_container_does_not_shorten_it(tmp_path):
     dump = write_dump(tmp_path, web(READY, proxy=LIVE), node("n1"))
     assert violated_claim(releasing(dump, web(READY | LIVE, proxy=LIVE))) == "ends"
 
 
+@pytest.mark.costly
 def test_it_is_not_that_of_a_container_without_a_readiness_probe(tmp_path):
     dump = write_dump(tmp_path, web(READY, proxy={}), node("n1"))
     assert "start-up 0 to 90 s" in run_test(releasing(dump, web(READY, proxy=LIVE)))
 
 
+@pytest.mark.costly
 def test_an_initial_delay_is_no_start_up(tmp_path):
     dump = write_dump(tmp_path, web(DELAYED), node("n1"))
     assert "start-up 0 to 30 s" in run_test(releasing(dump, web(DELAYED | LIVE)))
 
 
+@pytest.mark.costly
 def test_a_test_with_instant_containers_warns_of_a_deadly_probe(tmp_path):
     machine = releasing(write_dump(tmp_path, web(READY), node("n1")), web(READY | LIVE))
     with pytest.warns(WeakPassWarning, match="the dump shows that web needs 90 s to start"):
@@ -112,6 +117,7 @@ def test_a_new_probe_restarts_the_container_of_a_plain_test(tank_simulation, tmp
     assert not cluster.kubectl.rollout_status("web", timeout=200)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("old", "new", "code"),
     [
@@ -140,6 +146,7 @@ def test_a_renamed_container_keeps_it_in_a_test(tank_simulation, tmp_path):
     assert not cluster.kubectl.rollout_status("web", timeout=200)
 
 
+@pytest.mark.costly
 def test_a_recovery_after_the_rollout_fails_neither_check_nor_a_test(tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)
     progress = {"type": "Progressing", "status": "True", "reason": "NewReplicaSetAvailable"}

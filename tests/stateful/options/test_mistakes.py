@@ -66,7 +66,7 @@ def first_pod(cluster):
 """
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_each_mistake_fails_with_its_cause(tmp_path):
     classes = (
         f"class M{n}(Small):\n    {body}\nTest{n} = M{n}.TestCase\n"
@@ -112,7 +112,7 @@ TestShop = Shop.TestCase
 """
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_helpers_pass_and_the_summary_lists_what_is_doubtful(tmp_path):
     (tmp_path / "test_it.py").write_text(HEADER + HELPERS)
     (tmp_path / "tool.py").write_text("from test_it import Shop\nprint(Shop.manifest)")
@@ -158,7 +158,7 @@ TestShop = Shop.TestCase
 """
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_member_may_be_used_by_an_imported_module_a_fixture_or_a_decorator(tmp_path):
     (tmp_path / "test_it.py").write_text(HEADER + CALLED_ELSEWHERE)
     (tmp_path / "checks.py").write_text("def verify(machine): machine.grow()")
@@ -195,7 +195,7 @@ def test_simulated(tank_simulation):
 """
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("selection", [(), ("-k", "not simulated and not called")])
 def test_only_a_machine_that_nothing_runs_is_reported(tmp_path, selection):
     (tmp_path / "test_it.py").write_text(HEADER + UNUSED)

@@ -66,6 +66,7 @@ def machine(app):
 each_asker = pytest.mark.parametrize("asker", ["place", BOUND, PENDING])
 
 
+@pytest.mark.costly
 @each_asker
 @pytest.mark.parametrize("base", [KubeMachine, FullMachine])
 def test_z3_answers_every_question_only_with_the_option(machine, asker, base):
@@ -114,6 +115,7 @@ def test_the_option_reaches_an_always_function(app, monkeypatch, replace_z3):
     assert not hasattr(caught.value, "wavetank_trace")
 
 
+@pytest.mark.costly
 def test_workers_count_the_same_questions(machine, accepted):  # noqa: F811
     options = {"user_operations": ["scale"], "max_disturbances": 2, "vary": ()}
     parallel, serial = (

@@ -136,7 +136,7 @@ def test_other_models_start_from_a_dump(tank_simulation, save, machine):
     assert [each.spec.node_name for each in cluster.state.serving_pods("dns")] == ["b", "b"]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_replicas_that_share_a_node_in_the_dump_fail_with_it(save):
     def claim(self):
         assert self.state.serving_pods("dns"), "dns is down"
@@ -229,7 +229,7 @@ def test_dump_without_usable_nodes_says_so(tank_simulation, save):
         tank_simulation(save(node("b", "False"), *DNS_PODS))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_webhook_that_guards_its_own_pods_deadlocks_after_a_crash(save):
     @within_seconds(600)
     def claim(self):
@@ -242,7 +242,7 @@ def test_webhook_that_guards_its_own_pods_deadlocks_after_a_crash(save):
     run_machine(save(webhook("Ignore"), *gate), claim, **options)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("machine", [KubeMachine, FullMachine])
 def test_webhook_is_enforced_from_the_first_step(tank_simulation, save, machine):
     cluster = tank_simulation(
@@ -301,7 +301,7 @@ def test_cannot_start_converged_names_what_waits_for_what(tank_simulation, save)
     assert_documented(str(raised.value).replace(str(path), path.name))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_deleting_a_webhooks_server_is_no_bug_of_a_controller(tank_simulation, save):
     path = save(webhook(), workload("gate", 1), service("gate"), workload("web", 1))
     cluster = tank_simulation(path)
@@ -312,7 +312,7 @@ def test_deleting_a_webhooks_server_is_no_bug_of_a_controller(tank_simulation, s
     assert not can_be_ready(cluster.state, cluster.state.object("Deployment", "default/web"))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_plain_test_that_cannot_start_shows_no_traceback(tmp_path, save):
     path = save(*NODES, workload("db", 1, cpu="64"))
     test = f"def test_start(tank_simulation): tank_simulation({path.name!r})"
@@ -322,7 +322,7 @@ def test_plain_test_that_cannot_start_shows_no_traceback(tmp_path, save):
     assert "context.py" not in output
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_webhook_whose_server_never_runs_is_not_bootstrapped(tank_simulation, save):
     gate = workload("gate", 1)
     gate["spec"]["replicas"] = 0

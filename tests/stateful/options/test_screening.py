@@ -63,6 +63,7 @@ def failure_of(machine, **changes):
     return failure.value
 
 
+@pytest.mark.costly
 def test_a_screened_failure_replays_without_the_search(corpus):
     corpus += [PLAIN[0], RARE]
     machine, database = small_deployments(), InMemoryExampleDatabase()
@@ -83,6 +84,7 @@ def test_seeds_are_played_once_in_order_within_the_settings(corpus, played):
     assert gc.get_threshold() == threshold
 
 
+@pytest.mark.costly
 def test_machine_with_custom_setup_is_checked_in_scenarios(corpus):
     corpus += PLAIN
     begun, checked, ended = [], set(), []
@@ -118,6 +120,7 @@ def test_an_error_in_screening_is_reported_and_is_not_flaky(corpus):
         )
 
 
+@pytest.mark.costly
 def test_new_scenarios_follow_the_seeds(corpus, monkeypatch):
     corpus.append(PLAIN[0])
     monkeypatch.setattr(screening, "MIN_GUIDED_STEPS", 1)
@@ -127,6 +130,7 @@ def test_new_scenarios_follow_the_seeds(corpus, monkeypatch):
     assert found is not None
 
 
+@pytest.mark.costly
 def test_the_scenarios_vary_unless_the_test_is_seeded(corpus, monkeypatch):
     numbers = []
     monkeypatch.setattr(
@@ -140,6 +144,7 @@ def test_the_scenarios_vary_unless_the_test_is_seeded(corpus, monkeypatch):
     assert numbers[1:3] == numbers[4:]
 
 
+@pytest.mark.costly
 def test_the_machine_driver_plays_seeds(played):
     result = HuntRequest.of(model="kube", driver="machine", budget="120").carry_out()
     assert played

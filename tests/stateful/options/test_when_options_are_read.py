@@ -29,6 +29,7 @@ def web(app):
     return Web
 
 
+@pytest.mark.costly
 def test_an_option_can_change_between_two_tests_of_a_class(web):
     assert "timelines" in run_test(web)
     web.max_disturbances = 0
@@ -146,6 +147,7 @@ def test_a_machine_has_no_attribute_or_metaclass_that_could_collide_with_a_users
     assert type(web) is type(Plain)
 
 
+@pytest.mark.costly
 def test_an_option_that_a_rule_assigns_is_undecided(web):
     class Late(web):
         @rule()
@@ -156,6 +158,7 @@ def test_an_option_that_a_rule_assigns_is_undecided(web):
         run_test(Late)
 
 
+@pytest.mark.costly
 def test_a_rule_that_is_abandoned_is_undecided_too(web):
     class Late(web):
         @rule()
@@ -181,6 +184,7 @@ def test_a_failure_names_an_option_that_a_rule_has_assigned(web):
     ]
 
 
+@pytest.mark.costly
 def test_more_random_runs_read_no_more_options(web, monkeypatch):
     reads = []
     monkeypatch.setattr(

@@ -23,6 +23,7 @@ class Dice(RaftMachine):
         self.number = number
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("seed", [0, 1])
 def test_a_rare_rule_and_a_rare_assertion_pass_with_one_run(seed):
     class Rare(Dice):
@@ -38,6 +39,7 @@ def test_a_rare_rule_and_a_rare_assertion_pass_with_one_run(seed):
     assert "Rare (raft): 1 run," in run_test(Rare, number=seed, stateful_step_count=6)
 
 
+@pytest.mark.costly
 def test_the_only_assertion_must_be_reached_unless_it_is_inherited():
     class Never(Dice):
         @invariant()

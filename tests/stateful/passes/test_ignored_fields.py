@@ -57,6 +57,7 @@ def test_a_plain_test_names_them_also_for_applied_and_patched_objects(tank_simul
     assert expected in describe_plain_run("test", cluster)
 
 
+@pytest.mark.costly
 def test_a_machine_names_them_also_for_applied_objects(path):
     class Web(KubeMachine):
         manifests, faults, user_operations, vary = path, {}, [], ()
@@ -76,6 +77,7 @@ def test_a_machine_names_them_also_for_applied_objects(path):
     assert {f"  {FIELDS}", f"  {HOOKS}"} <= {*totals.describe()}
 
 
+@pytest.mark.costly
 def test_check_names_them(path, capsys, monkeypatch):
     monkeypatch.chdir(path.parent)
     assert main(["check", str(path), "--steps", "10", "--no-questions", "--no-patch", "-v"]) == 0

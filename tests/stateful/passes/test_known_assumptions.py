@@ -35,6 +35,7 @@ def scale(self):
     assert self.state.pods_of("web")
 
 
+@pytest.mark.costly
 def test_a_cold_start_deadlock_warns_unless_the_test_tries_one(warnings_of):
     def delete_all(self):
         for pod in self.state.objects("Pod"):

@@ -44,7 +44,7 @@ def test_inject_returns_false_and_keeps_the_reason_until_the_next_step(tank_simu
     assert not failure_from(cluster._wavetank, AssertionError()).refusal
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_inject_takes_the_action_that_it_names(tank_simulation):
     cluster = tank_simulation(machine=FullMachine)
     assert cluster.inject("raft.isolate", 2)
@@ -92,7 +92,7 @@ TestGroup = Group.TestCase
 """
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("no_shipped_traces")
 def test_a_refusal_is_in_the_report_of_a_failure_or_in_a_warning(tmp_path):
     output = run_module(tmp_path, REFUSALS)
@@ -139,7 +139,7 @@ TestForeign, TestFull = Foreign.TestCase, Full.TestCase
 """
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("no_shipped_traces")
 def test_a_limit_or_fault_of_a_configuration_that_allows_nothing_is_undecided(tmp_path):
     output = run_module(tmp_path, CONFIGS)
@@ -188,7 +188,7 @@ def test_plain(tank_simulation):
 """
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("machine", "more", "unchecked"),
     [
@@ -210,7 +210,7 @@ def test_an_invariant_that_no_model_of_its_module_has_is_undecided(
     assert set(re.findall(r"(\w+) is never checked: this model has no", output)) == unchecked
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_relist_at_the_same_revision_is_no_false_alarm(tank_simulation):
     """The runs with a fixed seed reach this: the first election comes after a minute."""
     cluster = tank_simulation(

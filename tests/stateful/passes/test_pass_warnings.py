@@ -15,7 +15,7 @@ from wavetank.stateful import KubeMachine, RaftMachine, WeakPassWarning, request
 from wavetank.stateful.pass_warnings import NothingTested, leave_undecided, warn_if_test_passes
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("no_shipped_traces")
 def test_a_machine_warns_once_for_each_cause_at_its_class():
     class Group(RaftMachine):
@@ -292,7 +292,7 @@ def assert_outcomes(output, cases):
     assert f"{sum(outcome != FAILS for outcome, _ in cases.values())} passed" in output
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(("base", "cases"), [("StopBase", CLAIMS), ("Base", DISTURBANCES)])
 def test_a_machine_never_passes_a_mistake_in_silence(tmp_path, base, cases):
     source = "".join(
@@ -303,7 +303,7 @@ def test_a_machine_never_passes_a_mistake_in_silence(tmp_path, base, cases):
     assert_outcomes(run_source(tmp_path, source), cases)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_plain_test_never_passes_a_mistake_in_silence(tmp_path):
     start = "cluster = tank_simulation('app.yaml', durations={'endpoints': 0}, check_model=False)\n"
     source = "".join(
@@ -334,7 +334,7 @@ TestShop.settings = settings(TestShop.settings, database=None)  # a stored failu
 """
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_claim_of_the_module_that_nothing_reads_is_checked(tmp_path):
     output = run_source(tmp_path, MODULE_CLAIMS)
     assert "forgotten is violated" in output and "3 invariants checked" in output
@@ -353,7 +353,7 @@ def test_a_subclass_replaces_the_claims_of_a_container():
     assert One.own_names() == {"claims_1", "teardown"}
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("limit", [1, 2])
 def test_an_operation_is_possible_although_others_have_used_up_the_limit(limit):
     class Cordons(KubeMachine):

@@ -38,7 +38,7 @@ def recreate_rollout_machine(base, wait):
     return Shop
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     "wait",
     [
@@ -52,7 +52,7 @@ def test_own_invariants_are_checked_inside_a_rule(app, wait):
     assert trace.invariant == "available"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_planned_outage_can_be_left_unchecked(app):
     def wait(machine):
         with machine.unchecked():
@@ -63,7 +63,7 @@ def test_a_planned_outage_can_be_left_unchecked(app):
     )
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_rule_may_update_its_records_after_a_request(app):
     class Shadow(app(deployment())):
         max_disturbances = 1
@@ -94,7 +94,7 @@ def test_a_rejected_request_is_false_and_shows_the_message(app, machine):
     assert cluster.kubectl.apply(deployment(replicas=3)) is True
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("only_singles")
 def test_a_machine_whose_requests_are_all_rejected_fails(app):
     class Rejected(app(deployment())):
@@ -108,7 +108,7 @@ def test_a_machine_whose_requests_are_all_rejected_fails(app):
         run_test(Rejected)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("only_singles")
 @pytest.mark.filterwarnings("error::wavetank.stateful.RejectedRequestWarning")
 def test_an_outage_that_the_search_injects_is_no_mistake_in_a_request(app):
@@ -127,7 +127,7 @@ def test_an_outage_that_the_search_injects_is_no_mistake_in_a_request(app):
     assert 503 in codes
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_expected_rejection_counts_as_tested(app):
     class Expecting(app(deployment())):
         max_disturbances = 1
@@ -144,7 +144,7 @@ def test_expected_rejection_counts_as_tested(app):
             cluster.kubectl.scale("web", 3)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_rules_that_change_nothing_or_never_apply_fail(app):
     base = app(deployment())
 
@@ -176,7 +176,7 @@ def test_rules_that_change_nothing_or_never_apply_fail(app):
             run_test(machine)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_pass_summarizes_what_was_tried(app, monkeypatch):
     monkeypatch.setattr("wavetank.stateful.searches.budget.STEPS_PER_RULE", 12_000)
 
@@ -198,7 +198,7 @@ def test_a_pass_summarizes_what_was_tried(app, monkeypatch):
     assert_documented(run_test(Shop, is_verbose=False, is_brief=True))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("only_singles")
 def test_a_pass_names_unused_rules_and_missed_targets(app):
     @sometimes("kube")

@@ -7,7 +7,7 @@ from tests.stateful.apps import deployment, run_test
 from wavetank.stateful.pass_warnings import NothingTested
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_other_durations_and_placements_name_the_undisturbed_run(app):
     class Shop(app(deployment(replicas=2))):
         faults = {}

@@ -100,7 +100,7 @@ STATE = """
 """
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("is_late", [False, True])
 def test_each_run_client_and_test_finds_every_kind_of_state_unused(write_module, is_late):
     name = write_module(STATE)
@@ -123,7 +123,7 @@ def test_each_run_client_and_test_finds_every_kind_of_state_unused(write_module,
     assert importlib.import_module(name).NUMBER == 0
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("has_runner", [True, False])
 def test_rules_start_fresh_too(module, has_runner):
     program = module("CALLS = []")
@@ -151,7 +151,7 @@ def test_rules_start_fresh_too(module, has_runner):
     assert not program.CALLS
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_library_is_restored_once_it_has_made_a_call(module):
     source = """
         class Spawner:
@@ -198,7 +198,7 @@ def test_a_module_that_exports_on_demand_keeps_only_imported_classes(module, wri
     assert vars(package).keys() & {"Model", "registry", "Local"} == {"Model"}
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_what_a_late_import_registers_stays(module, write_module):
     registry = module("HANDLERS = {}\nORDER = []")
     plugin = write_module(
@@ -216,7 +216,7 @@ def test_what_a_late_import_registers_stays(module, write_module):
     assert (registry.HANDLERS, registry.ORDER) == ({"plugin": 1}, ["plugin"])
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_records_of_a_real_server_stay(module):
     program = module("""
         from http.server import BaseHTTPRequestHandler
@@ -251,7 +251,7 @@ def test_the_records_of_a_real_server_stay(module):
     assert len(program.PATHS) == program.COUNT == len(runs) > 1
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_set_has_one_order_in_all_runs(module):
     program = module("NAMES = {7, 15}")
     orders = set()
@@ -273,7 +273,7 @@ def records():
     return RECORDS
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_wider_fixture_and_across_runs_collect_from_all_runs_and_clients(records):
     def note():
         RECORDS.append(1)
@@ -306,7 +306,7 @@ def test_a_plain_test_sees_its_procedures_changes_until_it_ends(module, request)
     assert (program.SEEN, program.MODE) == (["the test's"], "real") and not hasattr(program, "LAST")
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("fails_in", ["the first run", "later runs"])
 def test_a_failure_that_depends_on_other_runs_is_undecided(tmp_path, fails_in):
     marker = tmp_path / "marker"
@@ -320,7 +320,7 @@ def test_a_failure_that_depends_on_other_runs_is_undecided(tmp_path, fails_in):
         search(body)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_cache_that_cannot_be_restored_makes_a_pass_undecided():
     known = mock.Mock()
 
@@ -336,7 +336,7 @@ def test_a_cache_that_cannot_be_restored_makes_a_pass_undecided():
         search(body)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_cache_hides_no_race(module):
     program = module("""
         KNOWN = set()

@@ -14,7 +14,7 @@ from hypothesis.stateful import invariant
 from tests.stateful.apps import counterexample
 from tests.stateful.processes.machines import add_one, machine_of, report_of, search
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.costly
 
 
 def killing(victim, program):

@@ -54,7 +54,7 @@ def results_of(use):
     return set(found)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @USER_AND_LIBRARY
 @pytest.mark.parametrize("is_loaded", [False, True])
 def test_what_is_imported_lazily_is_fresh_in_each_run_and_client(
@@ -82,7 +82,7 @@ def test_what_is_imported_lazily_is_fresh_in_each_run_and_client(
     assert (program.SEEN, program.counter.NUMBER) == ([], 0)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @USER_AND_LIBRARY
 @pytest.mark.parametrize(
     "statement", ["lazy from . import part", "lazy import {0}.part", "lazy from .part import count"]
@@ -106,7 +106,7 @@ def test_a_package_can_import_its_parts_lazily(tmp_path, monkeypatch, folder, st
         del sys.modules[name], sys.modules[f"{name}.part"]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_submodule_that_a_run_imports_first_is_restored(module, tmp_path):
     (tmp_path / "late_package").mkdir()
     (tmp_path / "late_package" / "__init__.py").touch()
@@ -126,7 +126,7 @@ def test_a_submodule_that_a_run_imports_first_is_restored(module, tmp_path):
         del sys.modules["late_package"], sys.modules["late_package.part"]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_each_client_imports_a_lazy_module_that_reads_its_identity(module, write_module):
     identity = write_module("import socket\nNAME = socket.gethostname()")
     program = module(f"""
@@ -146,7 +146,7 @@ def test_each_client_imports_a_lazy_module_that_reads_its_identity(module, write
     search(body)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_lazily_imported_parts_of_python_are_simulated(module):
     program = module("""
         lazy import time
@@ -163,7 +163,7 @@ def test_lazily_imported_parts_of_python_are_simulated(module):
     assert results_of(program.use) == {True}
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_lazily_imported_uvloop_is_simulated_from_the_first_run(module, tmp_path):
     program = module("""
         import asyncio
@@ -182,7 +182,7 @@ def test_a_lazily_imported_uvloop_is_simulated_from_the_first_run(module, tmp_pa
         del sys.modules["uvloop"]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_lazily_imported_records_of_a_real_server_stay(module, write_module):
     name = write_module("PATHS = []")
     program = module(f"""
@@ -265,7 +265,7 @@ def test_a_patch_behind_a_lazy_import_is_a_changed_input(module, monkeypatch):
     assert changed_input(before, inputs_of(program.Machine)) == f"{settings.__name__}.DELAY"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @USER_AND_LIBRARY
 def test_the_values_of_a_frozendict_are_fresh_in_each_run_and_client(module, folder):
     source = """
@@ -337,7 +337,7 @@ ANNOTATED_MACHINE = """
 """
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_machine_may_have_annotations_that_only_a_type_checker_resolves(module):
     run_test(module(ANNOTATED_MACHINE.format(check="self.etcd_client().get('key')")).Machine)
     failing = module(ANNOTATED_MACHINE.format(check="self.etcd_client().get('key').kvs"))
@@ -366,7 +366,7 @@ ANNOTATED_CLASS = """
 """
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_namespace_of_an_annotated_class_is_changed_only_through_the_class(module):
     """The function behind its annotations leads to that ``dict``, which Python's caches mirror."""
     program = module(ANNOTATED_CLASS)

@@ -33,7 +33,7 @@ GUARDS = {
 }
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("kind", GUARDS)
 def test_a_lock_in_a_module_excludes_no_other_client(module, kind):
     program = module(GUARDS[kind])
@@ -49,7 +49,7 @@ def test_a_lock_in_a_module_excludes_no_other_client(module, kind):
     assert "is overtaken" in report_of(body)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_singleton_that_the_procedure_has_created_is_separate(module):
     program = module("""
         import functools, threading
@@ -74,7 +74,7 @@ def test_a_singleton_that_the_procedure_has_created_is_separate(module):
     assert "is overtaken" in report_of(body)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_pool_in_a_module_serializes_no_clients(module):
     program = module("import concurrent.futures as f\nPOOL = f.ThreadPoolExecutor(1)")
 
@@ -88,7 +88,7 @@ def test_a_pool_in_a_module_serializes_no_clients(module):
     assert "client 2" in report_of(body)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_lock_that_the_test_passes_excludes_them_and_one_in_a_module_their_threads(module):
     program = module(GUARDS["lock"])
 
@@ -266,7 +266,7 @@ def test_a_daemon_thread_runs_no_finally_block_when_its_client_ends(play):
     assert play(body) == 1
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     "identity", ["os.getpid()", "uuid.uuid4()", "random.random()", "os.getenv('HOSTNAME')"]
 )
@@ -518,7 +518,7 @@ def test_a_client_can_probe_and_signal_another(play):
     assert play(lambda machine: machine.concurrently(sleeper, killer)) == [None, None]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_two_threads_that_nest_their_locks_in_opposite_orders_deadlock():
     def body(machine):
         def work(first, second):
@@ -535,7 +535,7 @@ def test_two_threads_that_nest_their_locks_in_opposite_orders_deadlock():
     assert "is overtaken before Lock.acquire" in report_of(body)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_random_values_of_a_client_go_on_after_another_clients_turn(play):
     def draw(seed):
         random.seed(seed)

@@ -47,6 +47,7 @@ def base(app, monkeypatch):
     return Base
 
 
+@pytest.mark.costly
 def test_a_procedure_that_touches_only_config_maps_gets_no_other_durations(base, calls):
     class Writes(base):
         @procedure
@@ -61,6 +62,7 @@ def test_a_procedure_that_touches_only_config_maps_gets_no_other_durations(base,
     assert longest <= {"heartbeat_age"}
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     "touch",
     [
@@ -83,6 +85,7 @@ def test_a_procedure_that_touches_a_workload_gets_them(base, touch):
     assert "corners of the durations" in run_test(Touches)
 
 
+@pytest.mark.costly
 def test_nothing_follows_the_last_call_unless_an_invariant_could_fail(base, monkeypatch):
     class OnlyAsserts(base):
         vary = ()
@@ -115,6 +118,7 @@ def test_nothing_follows_the_last_call_unless_an_invariant_could_fail(base, monk
     assert has_fault_after_call(AlsoClaims)
 
 
+@pytest.mark.costly
 def test_few_runs_repeat_another(base, calls):
     class Waits(base):
         @procedure(lost_replies=True)
@@ -128,6 +132,7 @@ def test_few_runs_repeat_another(base, calls):
     assert len(set(calls)) > 0.8 * len(calls)
 
 
+@pytest.mark.costly
 def test_a_machine_with_nothing_to_draw_gets_one_random_run(calls):
     class Reads(Etcd):
         built_in_rules = False

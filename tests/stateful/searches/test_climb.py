@@ -66,7 +66,7 @@ def serving(base, pods, seconds, **options):
     return type("Climbed", (base,), {"serves": invariant()(serves), "fix_seconds": 0} | options)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("only_climb")
 def test_packed_pods_are_combined_with_a_slow_start_and_a_slow_shutdown(app):
     tested = serving(app(STORE), 1, 55, user_operations=["drain"], max_user_operations=1)
@@ -75,7 +75,7 @@ def test_packed_pods_are_combined_with_a_slow_start_and_a_slow_shutdown(app):
     assert any(each.startswith("placement=") for each in assumed)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("only_climb")
 def test_second_disturbance_comes_just_before_the_outage_ends(app):
     options = {"user_operations": ["delete_pod"], "max_user_operations": 2}
@@ -83,14 +83,14 @@ def test_second_disturbance_comes_just_before_the_outage_ends(app):
     assert action_type_names(trace).count("DeletePod") == 2
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_true_claim_passes_and_the_summary_counts_the_variations(app):
     options = {"user_operations": ["delete_pod"], "max_user_operations": 1}
     summary = run_test(serving(app(deployment(replicas=1)), 1, 60, **options))
     assert "variations of the timelines nearest to a failure" in summary
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("only_climb")
 def test_the_work_of_client_libraries_shortens_a_climb(app, monkeypatch):
     def runs_at(work):
@@ -150,7 +150,7 @@ spec:
 """
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("only_climb")
 def test_a_rollout_comes_when_finished_jobs_have_filled_a_quota(app):
     class Fills(app(deployment(replicas=1), FILLING)):

@@ -94,12 +94,14 @@ def output_of_pass(result):
     return result.stdout.str()
 
 
+@pytest.mark.costly
 def test_claims_about_the_controllers_objects_stay_on_the_slice(run):
     output = output_of_pass(run(CLAIMS_ABOUT_CHILDREN, owns="Service, Secret"))
     assert ON_SLICE in output
     assert "single disturbances and the random runs (reduce = False searches it)" in output
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("body", "controller", "reason"),
     [
@@ -118,6 +120,7 @@ def test_a_test_that_depends_on_more_gets_the_whole_cluster(run, body, controlle
     assert ON_SLICE not in output
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("body", "owns"),
     [("", "Node"), ("", "EndpointSlice"), ("    reduce = False", ""), (REMEMBERS, "")],
@@ -127,6 +130,7 @@ def test_some_tests_never_begin_on_the_slice(run, body, owns):
     assert "timelines ran on" not in output_of_pass(run(body, owns=owns))
 
 
+@pytest.mark.costly
 def test_a_fault_at_a_request_is_repeated_at_the_same_request_of_the_whole_cluster(
     run, monkeypatch
 ):

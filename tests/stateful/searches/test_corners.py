@@ -84,7 +84,7 @@ def test_chosen_durations_are_stored_as_words_and_kept_within_their_ranges(app):
     assert (seconds["startup"], seconds["shutdown"]) == ({"default/a": 10}, {"default/a": 30})
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_every_single_disturbance_is_played_in_every_corner_beside_the_pairs(app, monkeypatch):
     stages, play = [], TimelineSearch._play
 
@@ -111,7 +111,7 @@ def test_every_single_disturbance_is_played_in_every_corner_beside_the_pairs(app
     )
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("whole_search")
 class TestFailuresInCorners:
     @pytest.fixture(autouse=True)
@@ -180,7 +180,7 @@ def between_the_corners(app):
     return Window
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_random_runs_reach_a_duration_between_the_corners_and_store_it(between_the_corners):
     database, effort = InMemoryExampleDatabase(), {"stateful_step_count": 10, "derandomize": False}
     trace = brief_counterexample(between_the_corners, examples=200, database=database, **effort)
@@ -202,7 +202,7 @@ def test_drawn_assumptions_shrink_to_the_fewest_and_shortest():
     assert shrunk == Assumptions(chosen=FrozenMap({"startup default/a": 12}))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_summary_names_only_what_was_varied(app):
     class Placed(app(probed())):
         user_operations, vary, max_disturbances = ["delete_pod"], ["placement"], 1
@@ -241,7 +241,7 @@ def test_an_instance_in_a_given_test_leaves_the_draws_to_that_test(claims_little
     pop_totals()
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("is_fair", [True, False])
 def test_timelines_replace_random_runs_only_under_fair_time(claims_little, is_fair):
     class Few(claims_little):
@@ -252,7 +252,7 @@ def test_timelines_replace_random_runs_only_under_fair_time(claims_little, is_fa
     assert (runs < 12) == is_fair
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_run_state_machine_as_test_says_what_a_drawn_run_assumed(app):
     class Avoids(app(deployment(replicas=1))):
         user_operations, vary, max_disturbances = ["rollout_restart"], ["placement"], 1

@@ -47,6 +47,7 @@ def add_creator(folder, kind):
     return folder / "app.yaml"
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("kind", ["StatefulSet", "Deployment"])
 def test_the_search_for_placements_leaves_out_a_created_workload(tmp_path, kind):
     manifest = add_creator(tmp_path, kind)

@@ -39,6 +39,7 @@ def visits(monkeypatch):
     return played
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     "options",
     [
@@ -143,12 +144,14 @@ ORDERS = (["n1", "n2"], ["n2", "n1"])
 MEMORIES = (in_an_attribute, in_a_closure, in_a_global, in_the_store, in_the_run)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(("memory", "order"), list(product(MEMORIES, ORDERS)))
 def test_a_claim_that_remembers_the_past_is_refuted(cordons, memory, order):
     actions = brief_counterexample(memory(cordons, order)).actions
     assert [each.node for each in actions if type(each).__name__ == "Cordon"] == order
 
 
+@pytest.mark.costly
 def test_pruning_would_hide_such_a_claim(cordons, monkeypatch):
     monkeypatch.setattr(ClaimState, "view", lambda self, execution: ())
     refuted = 0
@@ -160,6 +163,7 @@ def test_pruning_would_hide_such_a_claim(cordons, monkeypatch):
     assert refuted == 1
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("nodes", [["n1", "n2"], ["n1", "n3"], ["n2", "n3"]])
 def test_a_deadline_about_named_nodes_is_refuted(cordons, nodes):
     class Named(cordons):
@@ -171,6 +175,7 @@ def test_a_deadline_about_named_nodes_is_refuted(cordons, nodes):
     assert "false for" in str(brief_counterexample(Named).evidence)
 
 
+@pytest.mark.costly
 def test_replicas_on_equal_nodes_are_different_targets(app):
     """A rollout deletes the first of two equal pods, so it matters which node has crashed."""
     strategy = "RollingUpdate, rollingUpdate: {maxUnavailable: 1}"
@@ -219,7 +224,7 @@ def test_nodes_differ_for_a_stateful_set_and_for_a_pod_that_selects_one(app):
     assert crashes_kept(app(pinned)) == ["n1", "n2", "n3"]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("only_singles")
 def test_a_claim_that_names_a_node_gets_every_target_in_every_corner(app, visits):
     def crashed_in_corners(machine):

@@ -15,7 +15,7 @@ from wavetank.stateful import KubeMachine, procedure
 from wavetank.stateful.runner import run_machine_test
 from wavetank.stateful.searches.inside_calls.player import Player
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.costly
 
 FEW_RUNS = {"max_examples": 5, "stateful_step_count": 3, "deadline": None}
 

@@ -82,6 +82,7 @@ def no_later_stages(monkeypatch, whole_search):
     )
 
 
+@pytest.mark.costly
 def test_a_crash_at_the_end_of_the_longest_run_misses_the_deadline(app):
     """A crash in the first 500 s leaves time for the eviction and a second run."""
     base = app(*NODES[:2], cron_job("activeDeadlineSeconds: 1500"))
@@ -91,6 +92,7 @@ def test_a_crash_at_the_end_of_the_longest_run_misses_the_deadline(app):
     assert "has failed: DeadlineExceeded; its activeDeadlineSeconds is 1500" in cause_of(trace)
 
 
+@pytest.mark.costly
 def test_a_pass_names_the_job_and_what_was_left_out(app):
     base = app(*NODES[:2], cron_job("activeDeadlineSeconds: 1700"))
     durations = {"run": 600, "shutdown": 0, "creation": 0}
@@ -102,12 +104,14 @@ def test_a_pass_names_the_job_and_what_was_left_out(app):
     assert "CronJobs go on repeating" in lines["assumed"]
 
 
+@pytest.mark.costly
 def test_each_retry_is_disturbed_in_turn(app):
     base = app(NODES[0], job("backoffLimit: 2"))
     trace = brief_counterexample(never_failing(base, faults={"container_crashes": 3}))
     assert action_type_names(trace).count("ContainerCrashes") == 3
 
 
+@pytest.mark.costly
 def test_two_drains_evict_both_attempts(app):
     base = app(*NODES, job("backoffLimit: 1"))
     trace = brief_counterexample(
@@ -117,6 +121,7 @@ def test_two_drains_evict_both_attempts(app):
     assert "has failed: BackoffLimitExceeded; its backoffLimit allows 1 retry" in cause_of(trace)
 
 
+@pytest.mark.costly
 def test_a_pass_says_that_longer_sequences_of_retries_were_not_tried(app):
     base = app(*NODES, job("backoffLimit: 6"))
     machine = never_failing(base, faults={"container_crashes": 3}, max_disturbances=2)
@@ -177,6 +182,7 @@ def test_a_timeline_follows_a_job_to_its_end_beside_a_busy_cron_job(app):
     assert not target.schedule.has_left_job_running
 
 
+@pytest.mark.costly
 def test_a_job_that_outlasts_the_timeline_is_recorded(app):
     base = app(*NODES, job("backoffLimit: 6"), cron_job(schedule="*/2 * * * *", name="tick"))
     target = settled(base, CrashNode("n3"), report={"run": 86_400}, tick={"run": 10})
@@ -184,6 +190,7 @@ def test_a_job_that_outlasts_the_timeline_is_recorded(app):
     assert target.schedule.has_left_job_running
 
 
+@pytest.mark.costly
 def test_deadlines_that_follow_each_other_do_not_prolong_a_timeline_for_ever(app):
     """A claim that each Job ends in time has such deadlines, if the next Job starts at once."""
     target = new_target(app(NODES[0], cron_job(schedule="*/2 * * * *")))

@@ -24,39 +24,39 @@ def serving(app, replicas, outage=0, **options):
     return type("Serving", (app(deployment(replicas=replicas)),), body)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_three_faults_that_remove_all_pods_fail_by_default(app):
     trace = counterexample(serving(app, 3, faults={"lose_readiness": 3}))
     assert len({each.pod for each in trace.actions[-3:]}) == 3
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_pass_shows_what_the_replacements_need(app):
     options = {"faults": {"crash_process": 1}, "user_operations": ["delete_pod"]}
     names = action_type_names(counterexample(serving(app, 2, 30, max_user_operations=2, **options)))
     assert (names.count("Crash"), names.count("DeletePod")) == (1, 2)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_set_stays_within_the_fault_limits(app):
     machine = serving(app, 4, faults={"lose_readiness": 3}, max_disturbances=4)
     assert "beyond pairs: 4 sets of up to 3 disturbances" in run_test(machine)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_four_disturbances_are_tried_only_on_request(app):
     assert "of up to 3 disturbances" in run_test(serving(app, 4, faults={"lose_readiness": 4}))
     assert counterexample(serving(app, 4, faults={"lose_readiness": 4}, max_disturbances=4))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("options", [{"max_disturbances": 2}, {"faults": {"lose_readiness": 2}}])
 def test_nothing_is_added_if_only_pairs_are_allowed(app, options):
     machine = serving(app, 3, **{"faults": {"lose_readiness": 3}} | options)
     assert "beyond pairs" not in run_test(machine)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("no_climb")
 def test_a_margin_claims_all_pairs_only_if_they_were_played(app, request):
     options = {"faults": {"lose_readiness": 3}, "max_disturbances": 2, "margins": True}

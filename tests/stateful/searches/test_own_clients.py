@@ -108,6 +108,7 @@ class OnlyForSomeArguments(Short):
             assert self.state.config.requests == 0
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     "machine", [InARule, BehindABundle, InOtherConfigurations, OnlyForSomeArguments]
 )
@@ -167,6 +168,7 @@ class InALateImport(Alone):
         write(self)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("machine", [InAHelper, InALateImport])
 def test_no_built_in_client_shares_the_runs_of_a_helper(machine, tmp_path, monkeypatch):
     source = "def write(machine):\n    machine.etcd_client().put('a', '1')\n"
@@ -317,6 +319,7 @@ def test_requests_and_watches_are_stored_and_replay():
     assert EveryAction.replay_trace(loaded).outcome == "same"
 
 
+@pytest.mark.costly
 def test_a_stored_request_with_a_bad_value_is_not_enabled():
     stored = json.loads(dump_trace(trace_of(Counter)))
     del stored["machine"]
@@ -351,6 +354,7 @@ def requests_in(actions):
     return [each.request_name for each in actions if hasattr(each, "request_name")]
 
 
+@pytest.mark.costly
 def test_a_machine_shrinks_the_menu_to_the_requests_that_matter():
     failure = run_in_hypothesis_test(lambda: Menu.shrink_script(MachineScript((MENU,))))
     assert requests_in(failure.run.actions) == ["a lease", "a put with the lease"]

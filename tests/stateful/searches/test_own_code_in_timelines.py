@@ -64,7 +64,7 @@ def test_a_factory_makes_the_instance_of_each_timeline(app):
     run_state_machine_as_test(factory, settings=once)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_each_timeline_gets_new_arguments(app):
     class Shop(app(deployment(replicas=1))):
         max_disturbances = 1
@@ -122,7 +122,7 @@ def test_the_search_for_a_value_forces_no_garbage_collection(monkeypatch):
     assert not collections
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_pytest_fail_in_teardown_of_an_aborted_run_is_ignored(app):
     class Shop(app(deployment(replicas=1))):
         start_converged = False
@@ -139,7 +139,7 @@ def test_pytest_fail_in_teardown_of_an_aborted_run_is_ignored(app):
     assert "rules called: look" in run_test(Shop)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_deadline_applies_to_pytest_fail(app):
     class Shop(app(deployment(replicas=1))):
         start_converged = False
@@ -153,7 +153,7 @@ def test_a_deadline_applies_to_pytest_fail(app):
     assert "the undisturbed run" in run_test(Shop)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_an_initializer_that_rejects_its_first_arguments_gets_others(app):
     class Shop(app(deployment())):
         faults = {"crash_node": 1}
@@ -169,7 +169,7 @@ def test_an_initializer_that_rejects_its_first_arguments_gets_others(app):
     assert "CrashNode" in action_type_names(brief_counterexample(Shop))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_an_assumption_in_teardown_does_not_end_the_search(app):
     class Shop(app(deployment(replicas=1))):
         max_disturbances = 1
@@ -216,7 +216,7 @@ def test_the_summary_names_the_rules_that_only_random_runs_called(app):
     assert "called only in random runs: scale" in run_test(Shop, 5, stateful_step_count=8)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_rule_that_changes_an_attribute_from_before_init_is_paired(app):
     class Shop(app(deployment(replicas=1))):
         faults = {"crash_node": 1}
@@ -266,7 +266,7 @@ def test_without_a_recovery_phase_the_checker_stays_until_teardown(app):
     run_test(Shop)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_bad_input_in_a_precondition_is_not_lost(app):
     class Shop(app(deployment(replicas=1))):
         faults = {"crash_node": 1}
@@ -282,7 +282,7 @@ def test_bad_input_in_a_precondition_is_not_lost(app):
         run_test(Shop)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("only_singles")
 def test_attributes_with_common_names_are_left_to_the_user(app):
     class Shop(app(deployment(replicas=1))):

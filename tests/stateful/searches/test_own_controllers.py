@@ -91,6 +91,7 @@ def replay_arguments(result):
     return shlex.split(command)[1:]
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("base", "options"),
     [
@@ -108,6 +109,7 @@ def test_a_fault_in_the_first_reconcile_is_found_and_replays(
     assert "still violated" in wavetank(*replay_arguments(result)).stdout
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("mistake", "body", "message"),
     [
@@ -130,6 +132,7 @@ def test_a_failure_returns_from_the_example_database(run, tmp_path, mistake, bod
     run(body).stdout.fnmatch_lines([message])
 
 
+@pytest.mark.costly
 def test_the_search_obeys_the_faults_and_is_named_in_the_summary(run, tmp_path):
     write_project(tmp_path, "gives up after three refusals")
     result = run('    faults = {"refuse_write": 2}\n    user_operations = []')
@@ -138,12 +141,14 @@ def test_the_search_obeys_the_faults_and_is_named_in_the_summary(run, tmp_path):
     run('    faults = {"refuse_write": 3}\n    user_operations = []').assert_outcomes(failed=1)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("limit", ["user_operations = []", "max_user_operations = 0"])
 def test_the_search_obeys_the_limits_on_operations(run, tmp_path, limit):
     write_project(tmp_path, "never updates")
     run(f"    faults = {{}}\n    {limit}").assert_outcomes(passed=1)
 
 
+@pytest.mark.costly
 def test_pairs_are_judged_by_the_controllers_liveness_invariants(run, tmp_path):
     write_project(tmp_path, "updates the second with the first")
     body = '    hunt_steps = 0\n    faults = {"crash_process": 1}\n    user_operations = ["apply"]'
@@ -151,6 +156,7 @@ def test_pairs_are_judged_by_the_controllers_liveness_invariants(run, tmp_path):
     result.stdout.fnmatch_lines(["*ConfigMap default/main-b is out of date*"])
 
 
+@pytest.mark.costly
 def test_a_method_is_checked_and_its_trace_holds_after_the_fix(run, wavetank, tmp_path):
     write_project(tmp_path, "creates two roots", has_web=True)
     result = run(CLAIMS_ABOUT_WEB + ONE_ROOT)
@@ -161,6 +167,7 @@ def test_a_method_is_checked_and_its_trace_holds_after_the_fix(run, wavetank, tm
     assert wavetank(*replay_arguments(result)).returncode == 0
 
 
+@pytest.mark.costly
 def test_a_history_that_fails_only_with_the_first_reconcile_is_in_the_summary(run, tmp_path):
     write_project(tmp_path, "never updates", is_fixed=True)
     controller = tmp_path / "mine.py"
@@ -175,6 +182,7 @@ def test_a_history_that_fails_only_with_the_first_reconcile_is_in_the_summary(ru
     result.stdout.fnmatch_lines(["*default/main-a is written again*"])
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("owns", ["", "Deployment"])
 def test_a_claim_that_only_the_small_cluster_violates_does_not_fail(run, tmp_path, owns):
     write_project(tmp_path, "creates two roots", is_fixed=True, has_web=True, owns=owns)
@@ -182,6 +190,7 @@ def test_a_claim_that_only_the_small_cluster_violates_does_not_fail(run, tmp_pat
     result.assert_outcomes(passed=1)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("style", "has_dismissed_runs"),
     [("relies on a workload", False), ("reads a workload for an edit", True)],
@@ -212,12 +221,14 @@ READS_AT_START = """
 """
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("query", ['pods_of("web")', 'objects(ConfigMap, "default")'])
 def test_a_constructor_may_read_what_the_small_cluster_lacks(run, tmp_path, query):
     write_project(tmp_path, "never updates", is_fixed=True, has_web=True)
     run(READS_AT_START.format(query=query)).assert_outcomes(passed=1)
 
 
+@pytest.mark.costly
 def test_the_replay_command_loads_a_controller_in_a_package(run, wavetank, tmp_path):
     write_project(tmp_path, "never updates")
     package = tmp_path / "stores"
@@ -230,6 +241,7 @@ def test_the_replay_command_loads_a_controller_in_a_package(run, wavetank, tmp_p
     assert "still violated" in wavetank(*replay_arguments(run(""))).stdout
 
 
+@pytest.mark.costly
 def test_a_controller_may_delete_what_its_abandoned_write_created(tmp_path):
     write_project(tmp_path, "owns by a finalizer")
     (tmp_path / "test_late.py").write_text(LATE_WRITE)
@@ -259,6 +271,7 @@ def test(tank_simulation):
 """
 
 
+@pytest.mark.costly
 def test_complete_pairs_without_a_recovery_phase_say_so(tmp_path):
     (tmp_path / "test_plain.py").write_text(WITHOUT_CONTROLLER)
     result = run_pytest_in_fork(tmp_path, "test_plain.py", "--tank-jobs", "1")
@@ -293,6 +306,7 @@ def test_timelines_under_other_durations_judge_the_controller():
     assert "controller_keeps_children_up_to_date" in {each.name for each in checked}
 
 
+@pytest.mark.costly
 def test_a_controller_counts_as_a_reader_of_the_cluster(run, tmp_path):
     write_project(tmp_path, "never updates")
     result = run('    hunt_steps = 0\n    faults = {"crash_process": 1}\n    user_operations = []')
@@ -300,6 +314,7 @@ def test_a_controller_counts_as_a_reader_of_the_cluster(run, tmp_path):
     assert "nothing reads the cluster" not in result.stdout.str()
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("option", ["", "fair_time = False"])
 def test_the_summary_says_that_a_claim_has_made_time_fair(run, tmp_path, option):
     write_project(tmp_path, "never updates", is_fixed=True)
@@ -324,6 +339,7 @@ ORPHANS = """
 """
 
 
+@pytest.mark.costly
 def test_a_child_that_a_user_orphans_has_not_leaked(run, tmp_path):
     write_project(tmp_path, "never updates", is_fixed=True)
     run(ORPHANS).assert_outcomes(passed=1)

@@ -31,7 +31,7 @@ def sections(trace):
     return {each.title: each.lines for each in trace.explanation}
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("pod", "history"),
     [(SPREAD, "Deployment web had a rollout"), (SPREAD + HONOURED, "node n2 was drained")],
@@ -41,7 +41,7 @@ def test_history_defeats_a_spread_although_the_test_allows_no_operation(app, pod
     assert history in " ".join(sections(trace)["Assumed"])
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("pod", ["", SPREAD + HONOURED])
 def test_the_spread_over_two_nodes_has_min_domains_and_names_its_price(
     app, pod, monkeypatch, tmp_path
@@ -54,7 +54,7 @@ def test_the_spread_over_two_nodes_has_min_domains_and_names_its_price(
     assert "with minDomains, a pod stays Pending" in lines[3]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_random_run_finds_a_placement_that_is_not_unlucky_and_shrinks_it(app):
     def avoids_n3(self):
         assert all(pod.spec.node_name != "n3" for pod in self.state.pods_of("web"))
@@ -115,7 +115,7 @@ def test_the_growth_of_each_kind_counts_against_the_room(app, documents, options
     assert ("other" in names(plan.kept)) == is_rival
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("reduce", [True, False])
 @pytest.mark.parametrize(
     ("other", "operations", "holds"),

@@ -46,6 +46,7 @@ def node_of_web(cluster):
     return cluster.state.pods_of("web")[0].spec.node_name
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("documents", "durations", "cause"),
     [
@@ -99,6 +100,7 @@ def test_a_repaired_probe_passes_again(factory, start, repair):
     assert not failure_at_end(factory)
 
 
+@pytest.mark.costly
 def test_without_a_lag_a_pod_needs_no_hook(factory, start):
     cluster = start(app(sleep=0), durations={"endpoints": 0})
     cluster.claim(requests_succeed("web"))
@@ -231,6 +233,7 @@ def test_no_cluster(tank_simulation):
 """
 
 
+@pytest.mark.costly
 def test_a_fixtures_claim_fails_with_its_assumptions_and_a_trace(tmp_path, capsys):
     write(tmp_path, app(sleep=0))
     (tmp_path / "test_it.py").write_text(PROJECT)

@@ -219,7 +219,7 @@ def cordon_many(self):
         self.kubectl.cordon(f"n{number}")
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("change", [scale_up, cordon_many])
 @pytest.mark.usefixtures("only_singles")
 def test_what_a_rule_adds_or_takes_away_counts_against_the_room(app, change):
@@ -349,7 +349,7 @@ volumeBindingMode: WaitForFirstConsumer
 """
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("only_singles")
 def test_stateful_set_with_volumes_is_sliced(app):
     summary = run_test(machine(app(*nodes(), *IDLE, DATABASE), faults={"lose_readiness": 1}))
@@ -412,7 +412,7 @@ def test_read_outside_a_slice_is_not_caught_as_an_exception(watched):
 DELETES = {"user_operations": ["delete_pod"], "max_user_operations": 1}
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("only_singles")
 def test_pass_says_what_was_left(app):
     summary = run_test(machine(app(*nodes(), workload("web", 2), *IDLE), **DELETES))
@@ -422,7 +422,7 @@ def test_pass_says_what_was_left(app):
     assert_documented(summary)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("only_singles")
 def test_option_turns_the_reduction_off(app):
     summary = run_test(machine(app(*nodes(), workload("web", 2), *IDLE), reduce=False, **DELETES))
@@ -434,7 +434,7 @@ def explanation_of(trace):
     return " ".join(line for each in trace.explanation for line in (each.title, *each.lines))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_failure_stays_on_the_slice(app):
     tested = machine(app(*nodes(), workload("web"), *IDLE), **DELETES)
     trace = counterexample(tested)
@@ -445,7 +445,7 @@ def test_failure_stays_on_the_slice(app):
     assert tested.replay_trace(trace).outcome == "same"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_trace_of_a_slice_replays_after_the_test_has_changed(app):
     def serves(self):
         assert self.state.serving_pods("idle0") and self.state.serving_pods("web")
@@ -472,7 +472,7 @@ def test_example_database_repeats_a_timeline_on_its_slice(app, monkeypatch):
     assert counterexample(tested, database=database).digests == first.digests
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_example_database_uses_the_whole_cluster_once_reduce_is_off(app):
     tested = machine(app(*nodes(), workload("web"), *IDLE), **DELETES)
     database = InMemoryExampleDatabase()
@@ -490,7 +490,7 @@ def test_failure_on_a_slice_keeps_the_machine_s_choice_of_fair_time(app):
     assert not trace.machine.fair_time
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("read", [lambda e: e.pods_of("idle0"), lambda e: e.store])
 def test_margin_counts_the_timelines_that_leave_the_slice_of_the_failure(app, read):
     @within_seconds(10)
@@ -506,7 +506,7 @@ def test_margin_counts_the_timelines_that_leave_the_slice_of_the_failure(app, re
     assert margin == "this timeline passes if web starts in under 11 s; this run assumes 12 s"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("only_singles")
 def test_summary_says_that_margins_need_all_workloads(app):
     base = app(*nodes(), workload("web", 2), workload("other"), *IDLE)
@@ -526,7 +526,7 @@ def counting(base, after_four_calls):
     return machine(base, call=rule()(call))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_random_run_fails_on_the_slice_and_is_stored(app, monkeypatch):
     base = app(*nodes(), workload("web"), *IDLE)
     tested = counting(base, lambda self: self.kubectl.delete(self.state.pods_of("web")[0]))
@@ -538,7 +538,7 @@ def test_random_run_fails_on_the_slice_and_is_stored(app, monkeypatch):
     assert counterexample(tested, **options).config == trace.config
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_random_run_that_leaves_the_slice_continues_on_the_whole_cluster(app):
     def check_other(self):
         assert len(self.state.pods_of("idle0")) == 2
@@ -556,7 +556,7 @@ def test_damaged_name_of_a_slice_stands_for_the_whole_cluster(text):
     assert Reduction.from_text(text) is None
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_pair_at_a_later_time_is_moved_to_a_contended_cluster(app, monkeypatch):
     from wavetank.engine import reduction
 
@@ -576,7 +576,7 @@ def test_pair_at_a_later_time_is_moved_to_a_contended_cluster(app, monkeypatch):
     assert len(trace.config.objects) == 4
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("only_singles")
 def test_failure_that_the_whole_cluster_does_not_repeat_is_a_warning(app, monkeypatch):
     def is_whole(self):
@@ -587,7 +587,7 @@ def test_failure_that_the_whole_cluster_does_not_repeat_is_a_warning(app, monkey
         run_test(machine(app(*nodes(), workload("web"), *IDLE), is_whole, **DELETES))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("only_singles")
 def test_slice_is_widened_by_a_read_that_comes_later(app):
     def has_a_fallback(self):
@@ -598,7 +598,7 @@ def test_slice_is_widened_by_a_read_that_comes_later(app):
     assert "a slice with 2 of 5 workloads (web, standby)" in summary
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("only_singles")
 def test_slice_is_widened_by_a_rule(app):
     def grow(self):
@@ -615,7 +615,7 @@ def test_the_reason_for_no_slice_names_the_option_that_adds_etcd():
     assert "test the workloads without control_plane" in why_not_sliced(setup)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("only_singles")
 def test_asserted_convergence_needs_the_whole_cluster(app):
     def grow(self):
@@ -628,7 +628,7 @@ def test_asserted_convergence_needs_the_whole_cluster(app):
     assert "no workload was left out of the timelines, because the test asks whether" in summary
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("only_singles")
 def test_request_claim_has_the_services_that_it_needs(app):
     services = map(service, ("web", "cart", "idle0"))
@@ -638,7 +638,7 @@ def test_request_claim_has_the_services_that_it_needs(app):
     assert "2 of 5 workloads (web, cart)" in summary
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("only_singles")
 def test_failure_through_displaced_neighbours_is_found(app):
     """No workload of the slice is enough: the pods of a lost node take the last room together."""
@@ -661,7 +661,7 @@ def finishing(base, operation, **options):
     return machine(base, ends=claim, faults={}, **options)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.filterwarnings("error::wavetank.stateful.WeakPassWarning")
 @pytest.mark.usefixtures("only_singles")
 def test_operations_of_one_service_ignore_the_rollouts_of_others(app):
@@ -670,7 +670,7 @@ def test_operations_of_one_service_ignore_the_rollouts_of_others(app):
     assert "a slice with 1 of 5 workloads (web)" in run_test(finishing(base, "rollout_restart"))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_operations_of_one_service_include_its_own_rollout(app):
     base = app(*nodes(), workload("web", 3, pod=avoids("web")), service("web"), *IDLE)
     trace = brief_counterexample(finishing(base, "rollout_restart"))
@@ -695,7 +695,7 @@ def test_seconds_in_place_of_a_service_are_refused():
         operations_finish(600)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_drain_for_one_service_is_blocked_by_the_budget_of_another(app):
     blocking = workload("other"), budget("other", "minAvailable: 1")
     base = app(workload("web", 2), budget("web"), service("web"), *blocking, *IDLE)

@@ -168,6 +168,7 @@ MACHINES = {
 }
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("search", MACHINES)
 def test_a_failure_returns_without_a_search_until_it_is_repaired(
     search, app, database, monkeypatch, request
@@ -220,6 +221,7 @@ def test_a_damaged_entry_is_deleted_and_the_search_runs(damage, app, database):
     assert entries(database) == [record]
 
 
+@pytest.mark.costly
 def test_a_failure_under_other_options_is_not_reported(app, database):
     class Twice(app(deployment(replicas=1))):
         built_in_rules = False
@@ -238,6 +240,7 @@ def test_a_failure_under_other_options_is_not_reported(app, database):
     assert not entries(database)
 
 
+@pytest.mark.costly
 def test_parametrized_tests_of_equally_named_classes_keep_their_own_records(
     app, database, monkeypatch
 ):

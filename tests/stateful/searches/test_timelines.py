@@ -52,7 +52,7 @@ def test_a_node_crash_stays_until_its_pods_are_unready(app):
     assert replay(load_trace(dump_trace(trace), "trace.json")).outcome == "same"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("machine", [NetworkMachine, FullMachine])
 def test_the_other_cluster_models_have_timelines(app, machine):
     class Crash(app(deployment(), machine=machine)):
@@ -65,7 +65,7 @@ def test_the_other_cluster_models_have_timelines(app, machine):
     assert "CrashNode" in action_type_names(brief_counterexample(Crash))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_history_in_python_sees_a_replaced_pod(app):
     class History(app(deployment())):
         faults = {"cut_node": 1}
@@ -82,7 +82,7 @@ def test_history_in_python_sees_a_replaced_pod(app):
     assert action_type_names(brief_counterexample(History))[0] == "CutNode"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_drain_and_a_crash_are_paired(app):
     class Budget(app(deployment(replicas=3), BUDGET)):
         faults = {"crash_node": 1}
@@ -97,7 +97,7 @@ def test_a_drain_and_a_crash_are_paired(app):
     assert {"Drain", "CrashNode"} <= set(action_type_names(brief_counterexample(Budget)))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_rule_is_called_just_before_a_timer(app):
     class LastMoment(app(deployment())):
         faults = {"crash_node": 1}
@@ -116,7 +116,7 @@ def test_a_rule_is_called_just_before_a_timer(app):
     assert action_type_names(brief_counterexample(LastMoment))[-1] == "RollOut"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_short_crash_is_aimed_at_the_process_whose_timer_is_due(app, monkeypatch):
     monkeypatch.setattr("wavetank.stateful.searches.budget.STEPS_PER_RULE", 8000)
 
@@ -133,7 +133,7 @@ def test_a_short_crash_is_aimed_at_the_process_whose_timer_is_due(app, monkeypat
     assert Crash("cronjob-controller") in brief_counterexample(Reports).actions
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_fault_is_healed_at_each_stage(app):
     class ShortOutage(app(deployment(replicas=3))):
         faults = {"crash_node": 1}
@@ -147,7 +147,7 @@ def test_a_fault_is_healed_at_each_stage(app):
     assert "Restart" in action_type_names(brief_counterexample(ShortOutage))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_request_fault_hits_a_request_that_a_rule_causes(app):
     class LostAnswer(app(deployment(replicas=1))):
         faults = {"lose_answer": 1}
@@ -163,7 +163,7 @@ def test_a_request_fault_hits_a_request_that_a_rule_causes(app):
     assert "LoseAnswer" in action_type_names(brief_counterexample(LostAnswer))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_draws_bundles_and_initializers_are_enumerated(app):
     class Choices(app(deployment(replicas=3))):
         names = Bundle("names")
@@ -184,7 +184,7 @@ def test_draws_bundles_and_initializers_are_enumerated(app):
     assert brief_counterexample(Choices).invariant == "delete_another"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_teardown_runs_once_after_each_timeline(app):
     begun, ended = [], []
 
@@ -208,7 +208,7 @@ def test_teardown_runs_once_after_each_timeline(app):
     assert len(begun) > 3 and sorted(map(id, begun)) == sorted(map(id, ended))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_example_database_replays_a_timeline_without_the_search(app, monkeypatch):
     class Crash(app(deployment())):
         faults = {"crash_node": 1}
@@ -223,7 +223,7 @@ def test_the_example_database_replays_a_timeline_without_the_search(app, monkeyp
     assert brief_counterexample(Crash, **stored).actions == first.actions
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_pass_counts_the_timelines(app):
     class Survives(app(deployment(replicas=1))):
         user_operations = ["cordon"]
@@ -259,7 +259,7 @@ def test_bad_input_in_a_timeline_is_reported_as_such(app):
         run_test(Typo)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_arguments_and_draws_shrink_to_the_boundary(app):
     class Grows(app(deployment())):
         vary = ()

@@ -112,15 +112,18 @@ def partition(base, seconds, **options):
     return type("Partition", (base,), {"stays_ready": stays_ready, **faults, **options})
 
 
+@pytest.mark.costly
 def test_a_machine_fails_if_an_old_heartbeat_would(base):
     assert "last heartbeat 10 s before it falls silent" in report_of(partition(base, 48))
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(("seconds", "durations"), [(30, {}), (48, {"heartbeat_age": 0})])
 def test_a_machine_passes_if_no_allowed_heartbeat_is_too_old(base, seconds, durations):
     run(partition(base, seconds, durations=durations))
 
 
+@pytest.mark.costly
 def test_a_machine_fails_if_the_jitter_would(base):
     class CrashLoop(base):
         start_converged = False
@@ -154,6 +157,7 @@ def test_one_node_can_be_tainted_as_all_become_unreachable(start, durations, evi
     assert not any(node.spec.taints for node in cluster.state.objects("Node"))
 
 
+@pytest.mark.costly
 def test_a_machine_fails_if_the_race_with_a_full_disruption_would(base):
     base.manifests.write_text(small.as_text([small.node("n1"), small.node("n2"), one_replica()]))
 

@@ -46,6 +46,7 @@ def method_has_three_founders(self):
     has_three_founders(self.state)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("has_runner", [True, False])
 def test_a_bug_in_another_configuration_is_found_and_replays_without_the_machine(has_runner):
     tested = machine(hunt_steps=20_000, method_has_three_founders=method_has_three_founders)
@@ -61,6 +62,7 @@ def test_a_bug_in_another_configuration_is_found_and_replays_without_the_machine
     assert trace.config.pre_vote
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("is_method", [True, False])
 def test_a_users_invariant_meets_other_configurations_only_on_request(is_method):
     options = {"method_has_three_founders": method_has_three_founders} if is_method else {}
@@ -109,6 +111,7 @@ def test_a_given_configuration_is_the_only_one():
     assert "built-in invariants:" not in summary
 
 
+@pytest.mark.costly
 def test_the_seed_decides_the_walk():
     first, again, other = (summary_of(seed(each)(machine())) for each in (3, 3, 4))
     assert first == again

@@ -55,6 +55,7 @@ class WithTeardown(Walker):
         terms_are_low(self.state)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("machine", [WithArgument, WithMethod, WithTeardown])
 def test_a_walk_reports_its_failure(machine):
     if machine is WithArgument:
@@ -69,6 +70,7 @@ def test_it_does_so_without_the_runner():
         run_state_machine_as_test(WithMethod, settings=ONE_RULE)
 
 
+@pytest.mark.costly
 def test_a_walk_begins_after_the_steps_of_init():
     first_candidates = set()
 

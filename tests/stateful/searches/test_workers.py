@@ -75,7 +75,7 @@ def assert_no_child_is_left():
         assert Path("/proc/self/cmdline").read_text() not in commands
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("cached_steps", [12_000, 20])
 def test_a_truncated_pass_has_one_summary_for_any_number_of_workers(
     base, accepted, monkeypatch, cached_steps
@@ -104,7 +104,7 @@ def test_a_truncated_pass_has_one_summary_for_any_number_of_workers(
     assert_no_child_is_left()
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_failure_has_one_trace_for_any_number_of_workers(base, accepted, whole_search):
     class TwoCordons(base):
         @invariant()
@@ -117,7 +117,7 @@ def test_a_failure_has_one_trace_for_any_number_of_workers(base, accepted, whole
     assert dump_trace(counterexample(TwoCordons)) == dump_trace(shared)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_any_exception_is_raised_in_the_process_of_the_test(base, accepted):
     class Stop(BaseException):
         pass
@@ -134,7 +134,7 @@ def test_any_exception_is_raised_in_the_process_of_the_test(base, accepted):
     assert_no_child_is_left()
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_timelines_of_a_dead_worker_are_played(base, accepted):
     parent = os.getpid()
 
@@ -151,7 +151,7 @@ def test_the_timelines_of_a_dead_worker_are_played(base, accepted):
     assert run_test(Dies) == shared
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("effect", ["list", "print", "log", "warning"])
 def test_a_late_side_effect_happens_as_in_one_process(base, accepted, capsys, caplog, effect):
     seen = []
@@ -316,7 +316,7 @@ def test_the_cpu_quota_of_a_container_limits_the_cores(tmp_path, monkeypatch):
         assert jobs.usable_cores() == cores
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
 def test_an_interrupt_stops_the_workers_and_says_what_was_covered(
     base, accepted, monkeypatch, number
@@ -340,7 +340,7 @@ def test_an_interrupt_stops_the_workers_and_says_what_was_covered(
     assert_no_child_is_left()
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_progress_and_an_interrupt_count_the_timelines(base, accepted, monkeypatch):
     # With one timeline ahead, the status is shown before each result, whatever the workers' speed.
     monkeypatch.setattr("wavetank.stateful.workers.lookahead.MAX_VISITS_AHEAD", 1)
@@ -410,7 +410,7 @@ def run_pytest(folder, *arguments, **variables):
     return subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_dask_gives_the_same_summary_and_a_log_shows_progress(tmp_path):
     distributed = pytest.importorskip("distributed")
     alone = run_pytest(tmp_path, "--tank-jobs=1", WAVETANK_LOG_SECONDS="1e-9")

@@ -203,7 +203,7 @@ def test_every_session_is_a_seed():
     assert {each.recipe.get("session") for each in shipped_seeds()} >= set(session_names())
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("name", session_names())
 def test_a_session_passes_on_the_model(name):
     assert not violated_invariants(session(name))

@@ -21,7 +21,7 @@ from wavetank.model.canonical import FormWithOutline
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.interface import Model
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.costly
 
 ROUNDS = 12
 

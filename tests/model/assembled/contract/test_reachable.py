@@ -23,7 +23,7 @@ from tests.model.assembled.contract.reachable import (
 from wavetank.model.interface import Action, Component, Model, Rule, Transition
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("name", SMALL)
 def test_a_small_configuration_has_as_many_states_as_pinned(name: str) -> None:
     assert asdict(explore(SMALL[name])) == json.loads(PINNED.read_text())[name]

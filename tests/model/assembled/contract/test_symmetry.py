@@ -81,7 +81,7 @@ def _walk(model: Model[Any], state: Any, random: Random) -> Iterator[tuple[Actio
         state = after.state
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("seed", range(4))
 @pytest.mark.parametrize("name", CONFIGS)
 @pytest.mark.parametrize("of", ["raft", "etcd"])

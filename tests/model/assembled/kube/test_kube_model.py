@@ -60,7 +60,7 @@ def test_optimized_enabled_matches_the_generic_implementation(seed: int) -> None
                 assert list(rule.enabled(state)) == list(Rule.enabled(rule, state))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_same_actions_give_the_same_state_for_any_hash_seed() -> None:
     code = (
         "import sys; sys.path.insert(0, 'tests/model/assembled/kube')\n"

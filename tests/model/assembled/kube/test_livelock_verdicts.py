@@ -110,7 +110,7 @@ CONFIGS = {
 }
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("name", CONFIGS)
 def test_no_state_of_the_clean_model_is_reported_as_a_livelock(name: str) -> None:
     for state in random_states(KUBE, config=CONFIGS[name], seed=7, walks=3, length=40, every=20):

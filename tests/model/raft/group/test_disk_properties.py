@@ -112,6 +112,7 @@ def test_synced_entries_are_lost_only_when_being_overwritten(disk: Disk, luck: s
         assert left in (disk.synced, disk.written), "a snapshot is there as a whole, or not"
 
 
+@pytest.mark.costly
 @MANY
 @given(disks(), LUCK)
 def test_committed_entries_on_disk_are_never_lost(disk: Disk, luck: str) -> None:
@@ -141,6 +142,7 @@ def test_crash_never_yields_unwritten_data(disk: Disk, luck: str) -> None:
     assert stable_after_crash(disk, luck).snapshot in (disk.synced.snapshot, disk.written.snapshot)
 
 
+@pytest.mark.costly
 @MANY
 @given(disks())
 def test_extreme_crash_outcomes_equal_the_synced_or_written_state(disk: Disk) -> None:
@@ -178,6 +180,7 @@ def test_torn_entry_with_data_is_dropped_on_recovery(disk: Disk) -> None:
         assert recover_stable_state(left) == left.synced
 
 
+@pytest.mark.costly
 @MANY
 @given(disks(), KEPT)
 def test_a_crashed_disk_has_nothing_left_to_write(disk: Disk, kept: str) -> None:

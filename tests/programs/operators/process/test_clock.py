@@ -108,7 +108,7 @@ def assert_real_time(group, reason):
 
 
 @linux
-@pytest.mark.slow
+@pytest.mark.costly
 def test_controlled_clock_does_not_advance_by_itself(manager):
     manager.delay = 1
     manager.start()

@@ -33,7 +33,7 @@ def command(tmp_path):
     ]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_missed_revision_and_a_crash_end_like_a_fault_free_run(command):
     config = with_controllers(load_cluster_config([]), CONTROLLERS)
     user = read_script(SCRIPT, config)

@@ -106,7 +106,7 @@ def test_the_error_of_an_operator_that_exits_names_the_port(tmp_path, start_serv
         run_creation_scenario(ProcessHunt(command, case_config(), patience=0.3))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_retest_needs_the_option_again(tmp_path, start_server, capsys):
     server = start_server()
     command = command_for(tmp_path, NEEDS_ITS_SERVICE, server)

@@ -58,7 +58,7 @@ def cluster_after_site_created(config, *faults, arguments=()):
     return hunt.run(OperatorPlan(0, hunt.user.scenarios()[0].operations), faults).cluster
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.skipif(bool(isolation.isolation_unavailable_reason()), reason="its port is fixed")
 def test_the_operator_gets_its_pod_role_and_webhooks(config, tmp_path):
     # The user awaits the webhook.

@@ -17,7 +17,7 @@ from tests.programs.operators.process.test_process_hunt import BARE, MANIFESTS, 
 from wavetank.programs.processes import isolation
 
 pytestmark = [
-    pytest.mark.slow,
+    pytest.mark.costly,
     pytest.mark.skipif(bool(isolation.isolation_unavailable_reason()), reason="needs namespaces"),
 ]
 

@@ -71,7 +71,7 @@ def test_a_kill_includes_children_in_other_groups(tmp_path, monkeypatch, has_pro
     eventually(lambda: have_all_exited(pids))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(("number", "code"), [(signal.SIGTERM, 130), (signal.SIGKILL, -9)])
 def test_no_process_outlives_the_hunt(tmp_path, number, code):
     pids = tmp_path / "pids"
@@ -106,7 +106,7 @@ sys.stdin.read()
 """
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(("killed", "other"), [("parent", "worker"), ("worker", "parent")])
 def test_programs_end_with_the_fork_that_started_them(tmp_path, killed, other):
     command = [sys.executable, "-c", FORKED, str(tmp_path)]

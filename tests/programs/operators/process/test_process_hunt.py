@@ -65,7 +65,7 @@ def run_creation_scenario(hunt, *faults):
     return hunt.judged(OperatorPlan(0, hunt.user.scenarios()[0].operations), faults)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_crash_between_writes_is_found_replayed_and_retested(tmp_path, capsys):
     options = ["--faults", "killed", "--patience", "0.15", "--runs", "4", "--save", str(tmp_path)]
     options += ["--findings", "1"]
@@ -85,7 +85,7 @@ def test_a_crash_between_writes_is_found_replayed_and_retested(tmp_path, capsys)
     assert "holds now, in 3 runs" in capsys.readouterr().out
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_fixed_operator_raises_no_alarm(capsys, monkeypatch):
     """It restores a deleted child when its watch times out, here after 0.2 s of the patience."""
     monkeypatch.setattr(ProcessSimulation, "_operator_time", lambda run: 5 * run.stopwatch.seconds)
@@ -96,7 +96,7 @@ def test_the_fixed_operator_raises_no_alarm(capsys, monkeypatch):
     assert result["coverage"]["scenarios_tried"] == 4  # the least that a pass needs
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_violation_that_does_not_repeat_is_not_reported(tmp_path):
     source = f"""
     def reconcile(queue):
@@ -113,7 +113,7 @@ def test_a_violation_that_does_not_repeat_is_not_reported(tmp_path):
     assert message.startswith(f"{FINAL_STATE_INVARIANT}: ConfigMap default/stray exists")
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_slow_recovery_is_awaited_and_needs_no_leader_election(tmp_path):
     source = """
     LEASES = "/apis/coordination.k8s.io/v1/namespaces/default/leases"
@@ -132,7 +132,7 @@ def test_slow_recovery_is_awaited_and_needs_no_leader_election(tmp_path):
     assert (hunt.runs, hunt.undecided) == (2, 0)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_retry_after_the_wait_limit_is_undecided(tmp_path):
     source = """
     def reconcile(queue):
@@ -152,7 +152,7 @@ def test_retry_after_the_wait_limit_is_undecided(tmp_path):
     assert "not a Go binary" in hunt.why_real_time
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_runs_wait_for_an_operator_that_polls(tmp_path):
     source = """
     while True:
@@ -165,7 +165,7 @@ def test_runs_wait_for_an_operator_that_polls(tmp_path):
     assert run_creation_scenario(hunt, KILL).faults == (KILL,)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_an_operator_that_never_stops_writing_does_not_converge(tmp_path, monkeypatch):
     monkeypatch.setattr("wavetank.programs.operators.simulation.MAX_REQUESTS_AND_DELIVERIES", 400)
     source = """
@@ -178,7 +178,7 @@ def test_an_operator_that_never_stops_writing_does_not_converge(tmp_path, monkey
     assert outcome.cluster.broken == ("operator_eventually_stops_writing",)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_an_operator_that_is_not_scheduled_leaves_the_run_undecided(tmp_path, monkeypatch):
     source = """
     def reconcile(queue):
@@ -194,7 +194,7 @@ def test_an_operator_that_is_not_scheduled_leaves_the_run_undecided(tmp_path, mo
     assert (hunt.undecided, hunt.unrepeated) == (1, [])
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_random_values_are_accepted(tmp_path):
     source = """
     def reconcile(queue):

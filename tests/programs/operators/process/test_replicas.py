@@ -25,7 +25,7 @@ def command(name, *options):
     return [sys.executable, "-SB", str(CASES / name), *options]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(("option", "broken"), [("keeps_working", (ONE_LEADER,)), ("exits", ())])
 def test_a_former_leader_must_stop(option, broken, monkeypatch):
     monkeypatch.setattr("wavetank.programs.operators.process.replicas.SUCCESSOR_WRITE_DELAY_S", 60)
@@ -42,7 +42,7 @@ def test_a_former_leader_must_stop(option, broken, monkeypatch):
         assert replay(cluster.trace(name)).outcome == "same"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_an_upgrade_that_changes_an_immutable_field_is_found_and_retested(tmp_path, capsys):
     old, new = command("database.py"), command("database.py", "new_selector")
     options = ["--patience", "0.3", "--from", shlex.join(old)]

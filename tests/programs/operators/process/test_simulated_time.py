@@ -16,7 +16,7 @@ from wavetank.programs.serve.controller_selection import with_controllers
 from wavetank.programs.serve.fault_schedule import WRITE_CATEGORY, InjectedFault
 
 pytestmark = [
-    pytest.mark.slow,
+    pytest.mark.costly,
     pytest.mark.skipif(
         (platform.system(), platform.machine()) != ("Linux", "x86_64"),
         reason="needs Linux on x86-64",

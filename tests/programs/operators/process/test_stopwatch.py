@@ -90,7 +90,7 @@ def test_webhook_times_out_only_if_it_had_time_to_respond(monkeypatch, is_asleep
         OperatorWebhooks._finish(webhooks, call, lambda: None)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_pauses_of_the_machine_change_no_verdict(tmp_path, monkeypatch):
     hours = count(step=3600)
     monkeypatch.setattr(

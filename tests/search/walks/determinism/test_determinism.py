@@ -26,7 +26,7 @@ def walk_in_new_process(hash_seed):
     return printed["digests"]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_two_processes_walk_to_the_same_states():
     digests = walk_in_new_process("0")
     assert digests == walk_in_new_process("4711")

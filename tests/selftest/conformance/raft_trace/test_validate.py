@@ -78,7 +78,7 @@ PLANS = {
 }
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("name", PLANS)
 @pytest.mark.parametrize("seed", range(4))
 def test_a_trace_of_the_model_is_explained(name: str, seed: int) -> None:
@@ -176,7 +176,7 @@ CHANGES: dict[str, Change] = {
 }
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("name", CHANGES)
 def test_corrupted_state_is_rejected_at_its_event(name: str) -> None:
     events = trace(Plan(seed=2, spares=0, actions=700))
@@ -194,7 +194,7 @@ def test_corrupted_state_is_rejected_at_its_event(name: str) -> None:
 MESSAGE_FIELDS = ("term", "entries", "log_term", "commit", "reject_hint", "vote")
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("field", MESSAGE_FIELDS)
 def test_corrupted_message_is_rejected_at_its_event(field: str) -> None:
     events = trace(Plan(seed=2, spares=0, actions=700))
@@ -395,7 +395,7 @@ def validate_with_defect(found: Defect, plan: Plan) -> TraceResult | None:
     return verdict if verdict.outcome is TraceStatus.NOT_EXPLAINED else None
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("name", DEFECTS)
 def test_a_broken_rule_is_found_at_the_event_that_breaks_it(name: str) -> None:
     found, names, fields = DEFECTS[name]
@@ -414,7 +414,7 @@ def test_a_broken_rule_is_found_at_the_event_that_breaks_it(name: str) -> None:
         assert all(f" {field} " in text for field in fields)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("name", ["R2", "R3"])
 def test_write_lost_in_a_crash_is_detected(name: str) -> None:
     """It is reported where the node starts without it, or where it arrives though it was undone."""
@@ -433,7 +433,7 @@ def test_write_lost_in_a_crash_is_detected(name: str) -> None:
     assert set(names) <= reported | late
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_message_from_a_lost_write_is_reported_as_such() -> None:
     """The vote arrives only after the crash that has undone it."""
     plans = (Plan(seed=seed, spares=0, actions=900, often=BUSY) for seed in range(40))

@@ -80,6 +80,7 @@ def test_a_creation_is_stored_without_secrets_and_replays():
     assert replay(load_trace(text, "trace.json")).outcome == "same"
 
 
+@pytest.mark.costly
 def test_objects_that_the_cluster_made_are_not_found_once_deleted(tank_simulation):
     cluster = tank_simulation()
     kubectl = cluster.kubectl
@@ -113,6 +114,7 @@ def test_objects_that_the_cluster_made_are_not_found_once_deleted(tank_simulatio
         kubectl.scale("wbe", 1)
 
 
+@pytest.mark.costly
 def test_an_object_of_another_client_is_not_found_once_deleted(tank_simulation):
     cluster = tank_simulation(machine=FullMachine)
     assert cluster.api_client().create("lock").wait()

@@ -357,6 +357,7 @@ def test_a_job_with_a_failure_policy_cannot_be_patched_to_replace_terminating_po
         kubectl.patch("job/work", {"spec": {"podReplacementPolicy": "TerminatingOrFailed"}})
 
 
+@pytest.mark.costly
 def test_a_rule_can_update_its_records_after_a_call_of_several_steps(tmp_path):
     class Recorded(KubeMachine):
         manifests = write(tmp_path, [DEPLOYMENT, quota(secrets="1")])

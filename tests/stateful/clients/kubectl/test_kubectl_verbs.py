@@ -170,6 +170,7 @@ def test_queried_pods_and_nodes_can_be_passed_back(start):
     assert place(cluster.state)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     "hosts", [["cp1", "cp2", "cp3"], ["cp2", "cp3"]], ids=["down", "no quorum"]
 )
