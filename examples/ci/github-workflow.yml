@@ -18,10 +18,10 @@ jobs:
       contents: read
       security-events: write
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # --base needs the merge base
-      - uses: actions/setup-python@v5
+      - uses: actions/setup-python@v7
         with:
           python-version: "3.15"
       - run: pip install "$WAVETANK"
@@ -48,7 +48,7 @@ jobs:
       # Traces contain your manifests, with ConfigMaps and literal env values. A password can remain
       # if it is short, or if no readable Secret of the input holds it.
       # See docs/reference/secrets.md.
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: failure()
         with:
           name: wavetank-traces

@@ -15,8 +15,8 @@ jobs:
     runs-on: ubuntu-latest # has helm and kustomize
     timeout-minutes: 20
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-python@v5
+      - uses: actions/checkout@v7
+      - uses: actions/setup-python@v7
         with:
           python-version: "3.15"
       - run: pip install "$WAVETANK"
@@ -29,7 +29,7 @@ jobs:
       # They contain your manifests, with ConfigMaps and literal env values. A password can remain
       # if it is short, or if no readable Secret of the input holds it.
       # See docs/reference/secrets.md.
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: failure()
         with:
           name: wavetank-traces
