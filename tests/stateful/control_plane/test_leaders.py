@@ -230,24 +230,17 @@ def test_a_placement_from_which_nothing_was_played_is_not_sampled(monkeypatch):
 
 
 @pytest.mark.slow
-def test_a_random_run_makes_the_draws_that_earlier_cases_have_stored():
-    """Durations cannot matter here, but 0.6.0 drew them before the rules."""
+def test_a_random_run_draws_durations_that_cannot_matter_only_on_request():
+    def draw(strategy):
+        return "" if "sampled_from" in repr(strategy) else 3
 
-    def draws_of(**members):
-        strategies = []
-
-        def draw(strategy):
-            strategies.append(repr(strategy))
-            return "" if "sampled_from" in repr(strategy) else 3
-
+    def drawn_durations(**members):
         compact = rule()(lambda self: self.etcdctl.compact())
         space = space_of(writes=writes_succeed(within=5), compact=compact, **members)
-        return draw_assumptions(space, draw, is_preferred=True), strategies[1:]
+        return draw_assumptions(space, draw, is_preferred=True).chosen
 
-    drawn, strategies = draws_of()
-    varied, former_strategies = draws_of(vary=("durations", "placement"))
-    assert strategies == former_strategies
-    assert varied.chosen and not drawn.chosen
+    assert not drawn_durations()
+    assert drawn_durations(vary=("durations", "placement"))
 
 
 @frozen

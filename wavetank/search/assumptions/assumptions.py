@@ -184,8 +184,6 @@ class AssumptionSpace:
     - ``is_plain``: the cluster is that of a plain test.
     - ``startups``: the longest start-ups in a dump, for a cluster that does not start from it.
     - ``leaders``: who can lead etcd and hold the Leases. By default, only the first host does.
-    - ``drawn_from``: a wider space whose values a random run draws and ignores, because the cases
-      that 0.6.0 stored for the test begin with those draws.
     - ``boots_hosts``: the test's code may boot a host of the control plane, or a worker.
     """
 
@@ -221,7 +219,6 @@ class AssumptionSpace:
         )
         self._times_faulty_scripts = True
         self.enlarges_nodes = False
-        self.drawn_from: AssumptionSpace | None = None
 
     def use_old_timing(self) -> None:
         """Leave out the durations of faulty scripts, and a load balancer's undeclared delay."""

@@ -26,8 +26,8 @@ def draw_assumptions(
     start, kind = divmod(draw(st.integers(0, 4 * len(starts) - 1)), 4)
     if kind < (1 if is_preferred else 2):
         return LUCKIEST
-    drawn = _draw_durations_and_placement(space.drawn_from or space, draw)
-    return evolve(LUCKIEST if space.drawn_from else drawn, leaders=starts[start].leaders)
+    drawn = _draw_durations_and_placement(space, draw)
+    return evolve(drawn, leaders=starts[start].leaders)
 
 
 def _draw_durations_and_placement(space: AssumptionSpace, draw: DrawFunction) -> Assumptions:

@@ -89,10 +89,10 @@ def assumption_space(
             raise BadInput("durations: needs manifests or config, since it names their workloads")
         return None
     warm_ups = WarmUps(model, is_shared=True)
-    vary = wanted = options.vary
+    vary = options.vary
     is_plain = is_plain_test(machine)
     leaders = None
-    _follow_vary(parse_vary(wanted), uses)
+    _follow_vary(parse_vary(vary), uses)
     has_extensions = not is_plain and _has_extensions(options, model, config)
     if has_extensions:
         uses.expect(ANY_READ)
@@ -112,13 +112,18 @@ def assumption_space(
         if not relevance.has_pods and not _asks_to_vary(machine, options):
             vary = (LEADERS, BOOT)
     restrict = partial(restrictions.apply, model, warm_ups=warm_ups)
-    new_space = partial(
-        AssumptionSpace, model, config, restrict, durations, warm_ups=warm_ups, leaders=leaders
+    return AssumptionSpace(
+        model,
+        config,
+        restrict,
+        durations,
+        vary,
+        warm_ups,
+        is_plain=is_plain,
+        startups=startups,
+        leaders=leaders,
+        boots_hosts=boots_hosts,
     )
-    space = new_space(vary, is_plain=is_plain, boots_hosts=boots_hosts, startups=startups)
-    if vary is not wanted and own.has_assertions and not boots_hosts:
-        space.drawn_from = new_space(wanted, startups=startups)
-    return space
 
 
 def _follow_vary(vary: tuple[str, ...], uses: Uses) -> None:
