@@ -16,7 +16,7 @@ from wavetank.core.variants.restrictions import (
     fault_limits,
 )
 from wavetank.search.explore.bounds import apply_settings, build_search_problem
-from wavetank.search.hunts import DRIVER_ALIASES, DRIVER_NAMES
+from wavetank.search.hunts import DRIVER_NAMES
 from wavetank.search.hunts.request import HuntRequest
 
 MODELS = ("raft", "etcd", "kube", "network", "full")
@@ -134,9 +134,9 @@ def test_one_entry_is_shown_with_its_source(output):
     assert defect["source"]
 
 
-@pytest.mark.parametrize("name", [*DRIVER_NAMES, *DRIVER_ALIASES])
+@pytest.mark.parametrize("name", DRIVER_NAMES)
 def test_listed_drivers_are_accepted(name):
-    assert request("--plain", "--driver", name).driver == DRIVER_ALIASES.get(name, name)
+    assert request("--plain", "--driver", name).driver == name
 
 
 @pytest.mark.slow

@@ -43,7 +43,7 @@ from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.model.interface import Model
 from wavetank.model.values import frozen
 from wavetank.search.explore.bounds import CLUSTER_MODELS
-from wavetank.search.hunts import DEFAULT_BUDGET, DRIVER_ALIASES, RANDOM_WALK_DRIVER
+from wavetank.search.hunts import DEFAULT_BUDGET, RANDOM_WALK_DRIVER
 from wavetank.search.hunts.budget import Budget
 from wavetank.search.hunts.configurations import (
     ConfigConstraints,
@@ -219,7 +219,7 @@ class HuntRequest:
             if swarm is None
             else lambda random: constraints.try_apply(swarm(random)) or config,
             samples=samples,
-            driver=DRIVER_ALIASES.get(driver, driver),
+            driver=driver,
             keeps_config=constraints.is_explicit,
             refine=refine,
             scenarios=_plan_scenarios(built_model, constraints) if swarm and not small else None,
