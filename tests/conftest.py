@@ -76,6 +76,15 @@ def pytest_collection_finish() -> None:
     gc.freeze()
 
 
+def pytest_runtest_logfinish() -> None:
+    """Finalize a test's garbage before the next test. Later collections skip what is left.
+
+    wavetank would freeze the older objects itself, if this suite did not call ``gc.freeze``.
+    """
+    gc.collect()
+    gc.freeze()
+
+
 @pytest.hookimpl(trylast=True)
 def pytest_sessionfinish() -> None:
     """Collect the garbage before an xdist worker reports that it has finished.

@@ -2,10 +2,12 @@
 
 That profile derandomizes a test by switching its example database off. Tests of the database opt
 out of it, and the manual's commands run with a user's settings. Both draw their seeds from one
-generator, which this plugin seeds before each test.
+generator, which this plugin seeds before each test. wavetank's scenarios have a generator of their
+own.
 """
 
 import os
+import sys
 from random import Random
 
 import pytest
@@ -24,3 +26,9 @@ def seed_variables():
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_setup():
     threadlocal._hypothesis_global_random = Random(0)
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_call():
+    if scenarios := sys.modules.get("wavetank.stateful.searches.scenarios"):
+        scenarios.Random = lambda seed: Random(0 if seed is None else seed)
