@@ -12,6 +12,7 @@ from packaging.requirements import Requirement
 from packaging.utils import canonicalize_name
 
 from tests.support.paths import ROOT
+from wavetank import frozen
 from wavetank.cli import main
 
 
@@ -34,6 +35,19 @@ def test_every_development_dependency_is_pinned_to_an_allowed_version(machine):
         if applies(each, machine):
             version = pins.get(canonicalize_name(each.name))
             assert version and version in each.specifier, "run `make pins`"
+
+
+def test_a_users_class_may_name_a_later_class_in_an_annotation():
+    """Python defers annotations, and attrs before 25.4 evaluates them at once."""
+
+    @frozen
+    class Rack:
+        switch: Switch | None = None
+
+    class Switch:
+        pass
+
+    assert Rack().switch is None
 
 
 @pytest.mark.slow
