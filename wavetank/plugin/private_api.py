@@ -137,9 +137,7 @@ def note_aborted_set_up(
 ) -> None:
     """Let pytest finish a fixture whose set-up has raised what it does not expect from one."""
     if fixture.cached_result is None:
-        failure = (error, None) if pytest.version_tuple >= (8, 3) else error
-        cached: Any = None, fixture.cache_key(request), failure
-        fixture.cached_result = cached
+        fixture.cached_result = None, fixture.cache_key(request), (error, None)
 
 
 def finish_fixture(fixture: pytest.FixtureDef[Any], request: Any) -> None:
@@ -221,5 +219,4 @@ def copy_test(test: pytest.Function) -> pytest.Function:
 
 def take_id(item: pytest.Item, other: pytest.Item) -> None:
     """Give a test the ID of another."""
-    name = "_id" if hasattr(other, "_id") else "_nodeid"  # before pytest 9.2
-    setattr(item, name, getattr(other, name))
+    item._id = other._id

@@ -72,8 +72,7 @@ class Bundles:
         passed = _after_steps(_steps_of(bundle), contents[result])
         if not passed:
             raise CallNotEnabled(f"the filter of the Bundle {bundle.name} rejects its value")
-        # Older releases of Hypothesis have a subclass of Bundle instead of the attribute.
-        if getattr(bundle, "consume", type(bundle).__name__ == "BundleConsumer"):
+        if bundle.consume:
             del self._machine.bundle(bundle.name)[list(contents).index(result)]
         return passed[0]
 
@@ -93,8 +92,8 @@ def _values_of(result: Any) -> Sequence[Any]:
 
 
 def _steps_of(bundle: Bundle[Any]) -> Sequence[Any]:
-    """Return its filters and maps. Older releases of Hypothesis wrap the Bundle instead."""
-    return getattr(bundle, "_transformations", ())
+    """Return a Bundle's filters and maps, in the order in which they apply."""
+    return bundle._transformations
 
 
 def _after_steps(steps: Sequence[Any], value: Any) -> list[Any]:

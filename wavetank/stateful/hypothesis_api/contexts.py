@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from concurrent.futures import Future
-from contextlib import AbstractContextManager, nullcontext
+from contextlib import AbstractContextManager
 from inspect import getclosurevars, isfunction
 from typing import Any
 
@@ -58,8 +58,7 @@ def run_in_hypothesis_test[T](work: Callable[[], T], wanted: settings | None = N
 
 def outside_hypothesis_test() -> AbstractContextManager[object]:
     """Let the block start a Hypothesis test, although one is running."""
-    context = getattr(control, "_current_build_context", None)
-    return nullcontext() if context is None else context.with_value(None)
+    return control._current_build_context.with_value(None)
 
 
 def present_hypothesis_test() -> Callable[[], None]:

@@ -34,8 +34,7 @@ def why_not_fork() -> str:
         return "this system cannot fork"
     if threading.active_count() > 1:
         return "other threads are running"
-    monitoring = getattr(sys, "monitoring", None)
-    is_monitored = monitoring is not None and any(map(monitoring.get_tool, _MONITORING_TOOLS))
+    is_monitored = any(map(sys.monitoring.get_tool, _MONITORING_TOOLS))
     if is_monitored or sys.gettrace() is not None or sys.getprofile() is not None:
         return "a debugger, a profiler or coverage is active"
     return ""
