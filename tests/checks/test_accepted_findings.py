@@ -118,7 +118,7 @@ def test_interrupt_is_reported_once_for_all_remaining_environments(check, monkey
     assert len(text.splitlines()) < 6
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_accepting_one_container_does_not_hide_another(check):
     text = shop("replicas: 1", container="resources: {limits: {memory: 512m}}")
     write_files({"k8s/all.yaml": text})

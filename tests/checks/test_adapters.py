@@ -385,7 +385,7 @@ def test_a_users_adapter_gives_its_own_terms_and_errors(tmp_path):
         sized("two")
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(("nodes", "is_stuck"), [("a", True), ("ab", False)])
 def test_a_rollouts_anti_affinity_needs_a_node_for_the_new_pods(nodes, is_stuck, tmp_path):
     apart = {"antiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": {}}}

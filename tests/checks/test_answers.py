@@ -54,6 +54,7 @@ def check(tmp_path, monkeypatch, capsys):
     return check
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("objects", "question", "cell"),
     [
@@ -174,6 +175,7 @@ def test_a_hard_spread_that_a_rollout_defeats_is_a_warning(check):
     assert "had a rollout; nothing moves the pods back" in out
 
 
+@pytest.mark.costly
 def test_a_slow_readiness_probe_does_not_hide_dropped_requests(check):
     probe = {"readinessProbe": {"tcpSocket": {"port": 80}, "initialDelaySeconds": 180}}
     out = check(app(fields=probe), "--no-questions")[1]

@@ -219,7 +219,7 @@ def chart(name, *objects):
 
 
 @needs_helm
-@pytest.mark.slow
+@pytest.mark.costly
 def test_random_values_are_no_change_and_other_charts_are_not_rendered(judge):
     secret = obj("Secret", "key", immutable=True, stringData={"a": "{{ randAlpha 9 }}"})
     old = chart("a", secret, zero_replica_workload()) | chart(
@@ -415,7 +415,7 @@ def test_repaired_chart_is_reported_without_an_upgrade_check(judge):
     assert judge(broken, chart("web", zero_replica_workload()))[2]["repaired"] == ["chart k8s/web"]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("old", "severity"), [([settings()], "warning"), ([zero_replica_workload()], "error")]
 )
@@ -511,7 +511,7 @@ def test_an_old_unknown_field_does_not_decide_the_verdict(judge, edit, code):
     assert result == code and "unknown field" in change["untouched"][0]["reason"]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_service_name_of_a_stateful_set_does_not_excuse_a_new_call(judge):
     def version(host):
         own = {"pods": template({"app": "db"}), "selector": {"matchLabels": {"app": "db"}}}
@@ -565,7 +565,7 @@ def test_a_generator_that_needs_the_network_is_remote(judge, generator, code):
     assert result == code and change["unread" if code else "excluded"]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @needs_helm
 @pytest.mark.parametrize(("edit", "found"), [({}, {}), (READS, {"missing-dependency": "error"})])
 def test_a_repair_is_compared_with_the_last_version_that_rendered(judge, edit, found):
@@ -660,7 +660,7 @@ def test_an_unrelated_role_does_not_excuse_a_wrong_role_label(judge, pod, is_fou
     assert ("service-selects-no-pods" in found) == is_found
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_note_that_the_base_has_for_another_object_names_the_new_one(run):
     commit([remote_helm_release("1"), zero_replica_workload("api", **READS)])
     pods = template({"app": "b"}, **READS)

@@ -123,6 +123,7 @@ def test_webhooks_without_a_backend_have_an_id_for_each_service(check):
     assert triggers_of(NO_BACKEND, check(calling_absent(a="x", b="z"))) == ["Service hooks/z"]
 
 
+@pytest.mark.costly
 def test_entries_for_merged_webhooks_still_accept_and_are_in_use(check, capsys):
     names = ("ValidatingWebhookConfiguration hooks", "webhook b.example.com", WEB)
     entries = [{"id": NO_BACKEND, "object": e, "trigger": "Service hooks/x"} for e in names]
@@ -210,6 +211,7 @@ def test_second_cause_in_an_upgrade_is_new(check, type_id, running, old, new, tr
     assert not triggers_of(type_id, check(new, *flags, f"--accept={type_id}=*{earlier}"))
 
 
+@pytest.mark.costly
 def test_hook_deadlock_hides_only_the_objects_that_it_names(check):
     def stuck(*needs):
         objects = hooked(*needs)

@@ -176,7 +176,7 @@ def test_blocked_call_from_a_secret_reveals_nothing_of_it():
     assert "hunter2" not in repr(found)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("provisioner", "errors"),
     [("rancher.io/local-path", 0), ("a.example.com", 0), ("b.example.com", 1)],

@@ -35,6 +35,7 @@ CASE_BY_ERROR = {
 """An input for each error of the default run. ``test_reported_faults.py`` has more quick runs."""
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("error", CASE_BY_ERROR)
 def test_it_finds_the_errors_of_the_default_run(quick, error):
     path = gate_cases.CASES / f"{CASE_BY_ERROR[error]}.yaml"

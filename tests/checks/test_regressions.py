@@ -355,7 +355,7 @@ def test_a_new_outage_can_be_accepted(gate, monkeypatch, flag, expected_code):
     assert code == expected_code
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(("flags", "expected_code"), [((), 0), (("--strict",), 1)])
 def test_an_accepted_rollout_outage_leaves_a_warning(gate, monkeypatch, flags, expected_code):
     ask_only(monkeypatch, Question.ROLLOUT)

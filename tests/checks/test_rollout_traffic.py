@@ -91,6 +91,7 @@ def test_pods_that_stop_immediately_drop_requests(tmp_path: Path) -> None:
     assert output[-1].endswith("refused: pod default/web-0-1 has stopped")
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("container", "pod", "suggestion"),
     [

@@ -246,6 +246,7 @@ def test_storage_class_absent_from_manifests_is_assumed_to_exist(tmp_path, named
     assert not simulate_manifest_operations(tmp_path, CLAIMS % named).outcomes
 
 
+@pytest.mark.costly
 def test_node_count_is_not_assumed_without_node_manifests(tmp_path) -> None:
     """Three pods that keep apart, in three generated zones: a fourth may well be there."""
     term = "{topologyKey: topology.kubernetes.io/zone, labelSelector: {matchLabels: {app: shop}}}"

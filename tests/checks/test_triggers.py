@@ -254,6 +254,7 @@ def test_entry_of_an_earlier_version_accepts_every_trigger(check, version):
     assert not check(behaving(main=HANGS, proxy=HANGS))
 
 
+@pytest.mark.costly
 def test_trigger_that_the_base_lacks_is_named(check):
     git("init", "-b", "main")
     commit({"all.yaml": as_text(without_dns("a"))})
@@ -399,6 +400,7 @@ def test_each_scheduling_rule_is_a_trigger():
     assert findings(A, web)["pods-unschedulable"].triggers == expected
 
 
+@pytest.mark.costly
 def test_later_drain_adds_its_own_trigger(check):
     small = node("b", "4")
     small["status"]["allocatable"]["memory"] = "1500Mi"

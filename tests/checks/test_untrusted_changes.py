@@ -203,7 +203,7 @@ EXEMPTIONS = {
 }
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("name", [".wavetank.yaml", "ci/check.yaml"])
 @pytest.mark.parametrize("shown", EXEMPTIONS)
 def test_new_setting_is_shown_and_not_applied(check, shown, name):
@@ -270,7 +270,7 @@ def test_change_may_repair_the_configuration_and_make_it_stricter(check):
     assert code == 1 and "the base's settings are not used" in text and "not in effect" not in text
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @needs_helm
 def test_change_may_rename_its_values_and_add_a_chart_with_values(check):
     def files(name, *charts):
@@ -325,7 +325,7 @@ def test_headline_names_a_template_that_is_not_rendered(check, change):
     assert "1 template was not checked" in check("chart", "--base=main")[1].splitlines()[-1]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_changed_declaration_of_behaviour_is_shown(check):
     commit({})
     declared = "{name: shop, annotations: {wavetank.dev/quorum: none}}"

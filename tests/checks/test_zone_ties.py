@@ -33,6 +33,7 @@ def path_of(tmp_path):
     return write
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("name", TIED_TO_A_ZONE)
 def test_a_drained_pod_finds_another_node_in_its_zone(tank_simulation, path_of, name):
     cluster = tank_simulation(path_of(TIED_TO_A_ZONE[name]))

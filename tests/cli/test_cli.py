@@ -229,7 +229,7 @@ def test_user_invariant_is_checked_and_its_trace_needs_the_file(
     assert "the trace needs --with mine.py" in without.stderr
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_closed_pipe_is_no_error(folder: Path) -> None:
     command = f"{sys.executable} -m wavetank defects | head -1; echo ${{PIPESTATUS[0]}}"
     environment = {**os.environ, "PYTHONPATH": str(ROOT)}

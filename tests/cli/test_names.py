@@ -113,7 +113,7 @@ def test_listed_invariants_and_components_are_accepted(output):
     assert selected == set(names)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_listed_defects_are_accepted(output):
     rows = json.loads(output("defects", "--format", "json"))
     ids = [line.split()[0] for line in output("defects").splitlines()[:-1]]

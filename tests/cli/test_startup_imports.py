@@ -35,7 +35,7 @@ OF_FULL = {
 }
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("command", "spared"),
     [

@@ -39,7 +39,7 @@ def test_every_module_imports():
     assert done.returncode == 0, done.stderr
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_every_import_inside_a_function_resolves():
     names = {
         f"{node.module}.{alias.name}"

@@ -43,6 +43,7 @@ def test_a_pod_is_judged_without_those_that_were_bound_later():
     assert pod_fits(state, first, without=[state.get("Pod", "later")])
 
 
+@pytest.mark.costly
 def test_two_pods_that_one_deletion_lets_bind_are_no_false_alarm(tank_simulation):
     """The first is spread over zones, and the second then adds to its skew."""
     nodes = numbered_nodes("ab")

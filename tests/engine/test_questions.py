@@ -211,7 +211,7 @@ def beside_web(strength):
     return {"podAffinity": {f"{strength}DuringSchedulingIgnoredDuringExecution": [rule]}}
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("objects", "text"),
     [

@@ -127,6 +127,7 @@ def test_a_secret_changes_exactly_where_its_values_do(start):
         cluster.kubectl.apply(secret(a="value-1", b="value-4"))
 
 
+@pytest.mark.costly
 def test_an_undo_replaces_the_whole_template(start):
     cluster = start(deployment(container={"ports": [{"containerPort": 53, "protocol": "UDP"}]}))
     earlier = read(cluster, "Deployment", "web")["spec"]["template"]

@@ -36,6 +36,7 @@ def test_a_drained_pod_with_affinity_to_its_own_label_waits_for_the_flush(start)
     cluster.wait(lambda: len(cluster.ready_pods()) == 2, within=60)
 
 
+@pytest.mark.costly
 def test_a_stateful_set_without_a_partition_recreates_a_lost_pod_in_the_old_version(start):
     strategies = {"bare": {"type": "RollingUpdate"}, "empty": {}, "patched": {}}
     sets = (

@@ -166,7 +166,7 @@ def test_the_fast_parser_agrees_with_the_regular_one(seed):
     assert compared > 20
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("seed", range(3))
 def test_a_damaged_manifest_is_read_or_refused_in_one_line(seed):
     random, refused = Random(seed), 0

@@ -50,7 +50,7 @@ def test_a_users_class_may_name_a_later_class_in_an_annotation():
     assert Rack().switch is None
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     "command, code, output",
     [

@@ -175,6 +175,7 @@ def test_slow():
 """
 
 
+@pytest.mark.costly
 def test_a_timeout_ends_a_search_that_hypothesis_has_started(tmp_path):
     (tmp_path / "test_slow.py").write_text(WITHOUT_RUNNER)
     run_pytest_in_fork(tmp_path, "test_slow.py").assert_outcomes(failed=1)
@@ -197,6 +198,7 @@ def test_own_timeout(alarm, tank_simulation):
 """
 
 
+@pytest.mark.costly
 def test_a_plain_test_catches_the_error_of_its_own_alarm(tmp_path):
     (tmp_path / "test_alarm.py").write_text(OWN_ALARM)
     run_pytest_in_fork(tmp_path, "test_alarm.py").assert_outcomes(passed=1)

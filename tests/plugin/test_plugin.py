@@ -63,7 +63,7 @@ def _run_pytest(session: pytest.Pytester, *options: str) -> pytest.RunResult:
     return run_pytest_in_fork(session.path, *options)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_trace_with_a_defect_is_two_tests(session: pytest.Pytester, found: Trace) -> None:
     path = save_trace(found, session.path / "traces")
     result = _run_pytest(session, "-v")
@@ -84,7 +84,7 @@ def test_traces_are_chosen_by_path_and_by_name(session: pytest.Pytester, found: 
     )
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_trace_that_no_longer_reproduces_fails_with_advice(
     session: pytest.Pytester, found: Trace
 ) -> None:
@@ -132,7 +132,7 @@ def test_a_truncated_trace_is_one_failing_test_with_one_message(
     result.stdout.no_fnmatch_line("*Traceback*")
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_unrelated_json_files_are_not_collected(session: pytest.Pytester) -> None:
     (session.path / "traces").mkdir()
     others = {
@@ -186,7 +186,7 @@ def test_hunt_options_run_only_the_hunt(session: pytest.Pytester) -> None:
     assert len(list((session.path / "traces").glob("*.json"))) == 1
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_hunt_without_a_finding_passes_and_reports_coverage(
     session: pytest.Pytester,
 ) -> None:
@@ -357,7 +357,7 @@ def test_the_quick_profile_shortens_every_machine(session: pytest.Pytester) -> N
     _run_pytest(session, "--hypothesis-profile", "quick").assert_outcomes(passed=1)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_hunt_that_checked_nothing_fails(session: pytest.Pytester) -> None:
     options = ("--tank-model", "raft", "--tank-invariant", "two_leaders_at_once")
     session.makepyfile(

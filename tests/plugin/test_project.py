@@ -151,6 +151,7 @@ def test_a_trace_alone_is_expected_to_fail_with_its_test(project):
     run_pytest_in_fork(project, "traces").assert_outcomes(xfailed=1)
 
 
+@pytest.mark.costly
 def test_the_error_of_a_trace_names_the_modules_that_cannot_be_imported(project):
     skipped = "import pytest\npytest.importorskip('no_such_module')"
     write(project, {"verify/test_store.py": "import no_such_module", "test_skipped.py": skipped})

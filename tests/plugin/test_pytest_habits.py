@@ -181,6 +181,7 @@ def test_a_trace_follows_a_later_xfail_mark(records, tmp_path, condition, xfaile
     result.assert_outcomes(failed=4 - xfailed, xfailed=xfailed, skipped=7)
 
 
+@pytest.mark.costly
 def test_notes_and_labelled_draws_are_shown(failed):
     lines = ["  Notes:", "    Draw 1 (margin): 0", "    the total is 1"]
     failed[1].stdout.fnmatch_lines(lines, consecutive=True)

@@ -226,6 +226,7 @@ def pytest_collection_modifyitems(items):
     run_pytest_in_fork(project, "traces").assert_outcomes(passed=2, skipped=1, xpassed=1)
 
 
+@pytest.mark.costly
 def test_the_trace_of_a_skipped_module_is_skipped(project):
     write(project, {"verify/test_functions.py": "import pytest\npytest.importorskip('missing')"})
     run_pytest_in_fork(project, trace_of(project, "test_value")).assert_outcomes(skipped=1)

@@ -96,7 +96,7 @@ def not_reached(cluster, stops):
     return missing
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(("topology", "fault"), SURVIVED)
 def test_a_margin_reaches_each_recorded_stop(topology, fault, simulate_documents):
     """A search tries each target, so its margin is at least the stop of any one of them."""

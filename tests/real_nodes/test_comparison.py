@@ -100,7 +100,7 @@ WRONG_MODELS = {
 }
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("mistake", WRONG_MODELS)
 def test_a_wrong_model_differs_from_the_recordings(mistake, tank_simulation, tmp_path):
     edit, name, expected = WRONG_MODELS[mistake]

@@ -98,6 +98,7 @@ def test_a_write_can_be_followed_through_raft_and_back(opened):
     assert layout_problems(tab) == []
 
 
+@pytest.mark.costly
 def test_routine_steps_are_collapsed_until_clicked(opened):
     tab = opened("kube-C7-")
     before = visible_steps(tab)
@@ -106,6 +107,7 @@ def test_routine_steps_are_collapsed_until_clicked(opened):
     assert set(before) < set(visible_steps(tab))
 
 
+@pytest.mark.costly
 def test_rule_calls_of_a_machine_are_shown_and_users_text_stays_text(opened):
     calls = (
         RuleCall("scale", f"scale({MARKUP})", None, 1, 3),
@@ -188,6 +190,7 @@ def test_a_cell_of_the_table_leads_to_its_cause_and_its_trace(tab, tmp_path):
     assert serious_axe_findings(tab) == []
 
 
+@pytest.mark.costly
 def test_headline_shows_the_explanation_as_text(opened):
     cause = ["no pod of Deployment web serves", "<b>web-1</b> was OOMKilled " + "x" * 200]
     trace = with_section(shipped_trace("kube-B1-"), "Cause", cause)

@@ -60,6 +60,7 @@ def test_a_trace_without_those_names_still_tells_the_test_from_its_clients(opene
     assert lanes(tab)[:3] == ["client 1", "client 2", "the test"]
 
 
+@pytest.mark.costly
 def test_a_watch_is_in_the_lane_of_the_client_that_has_opened_it(page_of):
     def go(self):
         def follow():

@@ -71,6 +71,7 @@ def test_users_text_cannot_add_mermaid_statements(parse_mermaid):
         parse_mermaid("sequenceDiagram\n    Note over p0: a; end")
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("prefix", SPREAD)
 def test_itf_py_parses_the_trace(parse_itf, prefix):
     trace = shipped_trace(prefix)

@@ -35,7 +35,7 @@ def take_action(session, at, action):
     return session.take(at, enabled.index(action))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_repeating_a_trace_by_hand_finds_its_violation_and_saves_it(tmp_path):
     trace = shipped_trace("kube-B1-")
     with InteractiveSession(empty_trace("kube", trace.config, "B1"), tmp_path) as session:
@@ -54,7 +54,7 @@ def test_repeating_a_trace_by_hand_finds_its_violation_and_saves_it(tmp_path):
     ]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_livelock_found_by_converging_is_saved_as_one(tmp_path):
     trace = shipped_trace("kube-C1-")
     with InteractiveSession(trace, tmp_path) as session:

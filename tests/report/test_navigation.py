@@ -104,6 +104,7 @@ def test_all_steps_open_and_the_keys_still_select(opened):
     assert tab.locator(".fold").count()
 
 
+@pytest.mark.costly
 def test_the_keys_go_on_after_a_link_in_the_headline(opened):
     tab = opened("kube-A1-")
     tab.locator("#headline p", has_text="Faults:").locator("button").first.click()

@@ -55,7 +55,7 @@ def test_full_model_report_names_writes_and_has_no_python_reprs(of_full: Trace) 
     assert re.search(r"api-1 writes ReplicaSet default/web-\w+ \(create\)", said)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_full_model_page_has_no_python_reprs(of_full: Trace) -> None:
     data = build_page_data(of_full)
     texts = [text for fact in data["facts"] for text in (fact[0], fact[1], fact[4])]

@@ -102,7 +102,7 @@ def test_a_sampled_run_stays_within_the_limits_of_the_machine():
     assert [each.node for each in run.played] == ["n1"]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_samples_stay_within_the_ranges_that_the_default_test_prints():
     for seed in range(len(KINDS)):
         application = generate(seed)

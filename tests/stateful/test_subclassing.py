@@ -72,6 +72,7 @@ class QuietMachine(KubeMachine):
     only_invariants = ["scheduler"]
 
 
+@pytest.mark.costly
 def test_a_false_invariant_is_shrunk_to_its_cause():
     class Rollouts(QuietMachine):
         user_operations = ["rollout"]
@@ -160,6 +161,7 @@ def test_rules_with_their_own_state_are_shrunk_and_replayed():
     assert len(trace.actions) <= 2
 
 
+@pytest.mark.costly
 def test_an_assert_in_a_rule_keeps_the_objects_that_it_drew():
     class Deleting(QuietMachine):
         @rule(data=st.data())

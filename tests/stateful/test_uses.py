@@ -239,6 +239,7 @@ def test_a_failure_after_widening_replays(only_in_random_runs, has_runner, monke
     assert machine.replay_script(script_from_trace(found, found.machine, machine))[0]
 
 
+@pytest.mark.costly
 def test_without_variation_no_boot_is_quick():
     class Slow(Small):
         vary = ()

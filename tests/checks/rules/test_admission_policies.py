@@ -338,7 +338,7 @@ CORRECT = {
 }
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("name", FAULTS)
 def test_a_fault_is_reported_once_with_its_cause(name, tmp_path):
     objects, severity, cause = FAULTS[name]

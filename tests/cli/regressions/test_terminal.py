@@ -162,7 +162,7 @@ def test_eof_on_stdin_ends_the_replay_prompt(
     assert "still violated" in capsys.readouterr().out
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.skipif(not Path("/dev/full").exists(), reason="a device of Linux")
 @pytest.mark.parametrize("arguments", ["models", "models --format=json", "invariants"])
 def test_full_disk_gives_a_one_line_error_and_no_verdict(arguments: str) -> None:

@@ -99,7 +99,7 @@ def recorded_outcomes(probes):
     return {f"{goal.text}: {goal.outcome}" for goal in goals if goal.outcome != "entered"}
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_fast_mode_records_each_evaluated_condition_since_the_last_take(sample):
     with record() as probes:
         for _ in range(2):
@@ -108,7 +108,7 @@ def test_fast_mode_records_each_evaluated_condition_since_the_last_take(sample):
             assert not probes.take()
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_thorough_mode_records_a_condition_exactly_if_negating_it_changes_the_outcome(sample):
     with record(thorough=True) as probes:
         for a, b, c in itertools.product([False, True], repeat=3):
@@ -134,7 +134,7 @@ def test_guard_is_decisive_if_speculative_evaluation_raises(sample):
         assert recorded_outcomes(probes) == set()
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("thorough", [False, True])
 def test_results_and_side_effects_are_unchanged(sample, thorough):
     def results():
@@ -156,7 +156,7 @@ def test_results_and_side_effects_are_unchanged(sample, thorough):
         assert results() == expected
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_boundary_min_max_and_size_goals_are_recorded(sample):
     with record() as probes:
         assert sample.within(1, 1, 2)
@@ -180,7 +180,7 @@ def test_boundary_min_max_and_size_goals_are_recorded(sample):
         assert not probes.inapplicable()
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_existing_functions_of_every_kind_are_swapped_and_restored(sample):
     sample.cached(1)
     gc.freeze()
@@ -205,7 +205,7 @@ def test_existing_functions_of_every_kind_are_swapped_and_restored(sample):
     assert not probes.take()
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_line_numbers_are_preserved_and_generators_outlive_recording(sample):
     with record(thorough=True):
         running = sample.asks(True)
@@ -217,7 +217,7 @@ def test_line_numbers_are_preserved_and_generators_outlive_recording(sample):
     assert running.send(True) == 2
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("edit_first", [False, True])
 def test_source_edit_and_recording_combine_in_either_order(sample, edit_first):
     original = sample.inner.__code__
@@ -265,7 +265,7 @@ def test_nested_recording_is_refused(sample):
         pass
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_report_lists_missing_outcomes_and_collapses_functions(sample):
     with record() as probes:
         sample.inner(1)

@@ -118,7 +118,7 @@ MISTAKES = {
 }
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("said", MISTAKES)
 def test_controller_bug_is_reported_with_its_field(said: str, tmp_path: Path) -> None:
     write_project(tmp_path, MISTAKES[said])

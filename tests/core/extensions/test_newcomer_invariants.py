@@ -136,7 +136,7 @@ MISTAKES = {
 }
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(("text", "message"), MISTAKES.values(), ids=MISTAKES)
 def test_a_mistake_is_one_line_with_the_fix(hunt, text, message):
     done = hunt(text)

@@ -222,6 +222,7 @@ def first_finding(source: str, folder: Path) -> str:
     return done.stdout
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("name", MISTAKES)
 def test_a_typical_mistake_is_found(name: str, tmp_path: Path) -> None:
     broken, body = MISTAKES[name]
@@ -257,6 +258,7 @@ def test_tutorial_fixes_one_bug_after_another(tmp_path: Path) -> None:
     assert first_finding(corrected, tmp_path) == ""
 
 
+@pytest.mark.costly
 def test_controller_that_recreates_its_service_passes_the_hunt(
     wavetank: Callable[..., object], tmp_path: Path
 ) -> None:

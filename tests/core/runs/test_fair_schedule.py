@@ -87,7 +87,7 @@ def delete_new_pod(view, key):
         yield Delete("Pod", key, grace_period_seconds=0)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("registries")
 def test_a_hot_loop_takes_few_steps_for_each_later_tick():
     add_controller(controller("reaper", Pod, delete_new_pod))

@@ -133,6 +133,7 @@ def test_only_the_same_check_counts(replay_after_move):
     assert result.outcome == "holds"
 
 
+@pytest.mark.costly
 def test_a_fault_that_the_test_has_dropped_is_not_tried(replay_after_move):
     classes = iter([with_options(faults={"crash_node": 1}), with_options(faults={"cut_node": 1})])
     result = replay_after_move(lambda base: next(classes)(base), ["n1"], ["n2"])

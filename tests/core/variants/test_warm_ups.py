@@ -143,7 +143,7 @@ def test_digests_and_a_reread_configuration_need_no_further_warm_up(rounds):
     assert len(rounds) == 2
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_equal_warm_up_is_checked_once_and_counted_each_time():
     config = with_cluster_config(with_control_plane(FULL.config()), warm_up=1)
     invariants = [each for each in invariants_for(FULL) if each.name == "state_machine_safety"]
@@ -177,7 +177,7 @@ spec:
 """
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_warm_up_waits_for_a_late_first_probe(tank_simulation, tmp_path):
     (tmp_path / "late.yaml").write_text(LATE_PROBE)
     given = with_cluster_config(tank_simulation(tmp_path / "late.yaml").state.config, warm_up=0)

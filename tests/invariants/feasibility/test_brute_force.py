@@ -66,7 +66,7 @@ def assert_verdict_matches(answer: Any, truth: bool, seed: int) -> bool:
     return truth
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("name", [*FILTERS, "mixed"])
 def test_z3_deciders_and_checker_agree_on_each_filter(name: str) -> None:
     seen = set()

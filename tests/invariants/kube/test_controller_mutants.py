@@ -256,7 +256,7 @@ def violated_invariants(start: Run, action) -> list[str]:
     return [each.invariant.name for each in run.findings or run.settle()]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("name", MISTAKES)
 def test_controller_mutant_is_detected(name: str) -> None:
     variant, place, wrong, action = MISTAKES[name]

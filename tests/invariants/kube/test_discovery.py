@@ -218,6 +218,7 @@ def test_new_files_can_import_each_other(tmp_path, file, statement):
     assert "a leader" in done.stdout
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("is_imported", [False, True])
 def test_a_machine_without_built_in_invariants_checks_a_new_file(tmp_path, is_imported):
     def run():

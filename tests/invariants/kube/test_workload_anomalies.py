@@ -75,7 +75,7 @@ def play_anomaly_script(anomaly, script, hunt, only="", **changes):
     return run
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("anomaly", SCRIPTS)
 def test_anomaly_needs_its_cause_and_is_excused_in_other_hunts(anomaly):
     (finding,) = play_anomaly_script(anomaly, SCRIPTS[anomaly], anomaly).findings

@@ -46,6 +46,7 @@ def defect(name):
     return next(each for each in all_defects() if each.id == name)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     "bug",
     [pytest.param(bug, marks=[pytest.mark.slow] * (bug == "U73401")) for bug in SCRIPTED_BUGS],

@@ -120,7 +120,7 @@ def is_violated(invariant, name):
     return any(found.invariant.name == invariant for run in runs for found in run.findings)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(("invariant", "seed", "edit"), CASES)
 def test_an_omitted_rule_violates_its_invariant(invariant, seed, edit):
     assert not is_violated(invariant, seed)

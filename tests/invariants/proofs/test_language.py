@@ -142,7 +142,7 @@ def test_assignments_take_effect_in_order_for_z3_and_for_the_interpreter():
         example().take("mark", 0)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_command_prints_verdicts_and_returns_their_exit_codes(capsys):
     assert main(["prove", "replicas", "--format=json"]) == 0
     (entry,) = json.loads(capsys.readouterr().out)["proofs"]

@@ -43,7 +43,7 @@ def without_invariant(name, invariant):
     return weakened
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("name", "invariant"),
     [

@@ -160,6 +160,7 @@ def test_a_helm_release_in_a_base_gets_inline_values_and_the_other_overlay_is_na
     assert fixed.workload.replicas == 2
 
 
+@pytest.mark.costly
 def test_another_application_with_the_same_values_file_is_named():
     chart()
     shared = source("chart", helm={"valueFiles": ["/shared.yml"]})

@@ -232,6 +232,7 @@ def test_a_charts_values_are_changed_and_no_password_is_shown(helm):
     assert values["pdb"] == {"create": True, "minAvailable": "", "maxUnavailable": 1}
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("first", "cause", "changed"),
     [

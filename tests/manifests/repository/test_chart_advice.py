@@ -110,6 +110,7 @@ def test_the_command_for_a_chart_has_only_what_that_chart_needs(check):
     assert "  wavetank check legacy --kube-version=1.30" in out.splitlines()
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("pattern", ["chart charts/web", "charts/web", "charts"])
 def test_a_run_without_a_deployable_chart_says_so_in_its_last_line(check, pattern):
     files = chart("charts/web") | chart("charts/web/charts/db") | OTHER

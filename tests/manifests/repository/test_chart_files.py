@@ -86,6 +86,7 @@ def test_test_data_and_ignored_files_of_a_chart_are_no_manifests(helm, file, rul
     assert unread(found) == {f"path chart/{left_out}": "excluded"}
 
 
+@pytest.mark.costly
 def test_an_ignored_file_is_checked_if_it_is_named_or_deployed(helm, kustomize):
     write(chart() | {"chart/extra/shop.yaml": shop(), "chart/.helmignore": "extra"})
 
@@ -108,6 +109,7 @@ FILES = ("a.txt", "b.txt", "!.txt", "*.txt", "d/a.txt", "d/e/b.txt", "e/d", "e/a
 LISTING = "kind: List\nfiles: [{{ range $name, $_ := .Files }}{{ quote $name }}, {{ end }}null]"
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     "rules",
     [

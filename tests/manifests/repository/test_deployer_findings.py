@@ -81,7 +81,7 @@ CHART = "chartRef: {kind: OCIRepository, name: redis}"
 OCI = source("redis", "OCIRepository")
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("text", "expected"),
     [

@@ -177,7 +177,7 @@ def test_kustomize_applies_only_the_own_schema_of_a_downloaded_chart(
     assert ["the schema" in each.reason for each in found.unread] == [True] * (not is_outside)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_chart_of_a_remote_base_cannot_name_a_local_file(
     helm, kustomize, outside_schema, tmp_path, monkeypatch
 ):

@@ -113,6 +113,7 @@ def test_a_ci_file_that_does_not_help_is_named(helm, check, text, why):
     assert code == 3 and f"; with chart/ci/a-values.yaml, {why}" in " ".join(out.split())
 
 
+@pytest.mark.costly
 def test_defaults_that_need_values_are_left_out_if_a_values_file_has_them(helm, check):
     assert check(chart(replicas=REQUIRED) | {"chart/values-staging.yaml": "other: 2"})[0] == 3
     code, out = check({"chart/values-staging.yaml": "size: 2"})

@@ -207,7 +207,7 @@ def test_other_commands_render_one_directory(kustomize):
         read_dump(["nodes.yaml", "dev"])
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("own", "expected"),
     [("{{ .Release.Namespace }}", "unavailable"), ("", "unavailable"), ("default", "invalid")],

@@ -109,7 +109,7 @@ def test_a_finding_names_its_environments_and_is_accepted_in_one(check):
     assert "no errors in 2 workloads in 2 environments" in out
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_equal_workloads_are_simulated_once(check):
     once = json.loads(check({"a/shop.yaml": shop()}, "--format=json")[1])
     twice = json.loads(check({"b/shop.yaml": shop()}, "--format=json")[1])

@@ -115,6 +115,7 @@ def test_each_test_has_the_outcome_in_its_name(session):
     assert "PytestUnraisableExceptionWarning" not in session.output
 
 
+@pytest.mark.costly
 def test_an_error_is_no_cause_once_a_request_about_its_object_has_succeeded(session):
     assert "last failed call" not in session.reports["test_failed_after_a_handled_error"]
     report = session.reports["test_failed_after_an_ignored_error"]
@@ -128,20 +129,24 @@ def test_only_another_write_handles_a_change_that_has_failed(session):
     assert "last failed call" not in session.reports["test_failed_after_a_retried_conflict"]
 
 
+@pytest.mark.costly
 def test_the_calls_of_a_librarys_thread_name_the_thread(session):
     assert ", thread 1), line " in session.reports["test_failed_in_the_threads_of_a_library"]
 
 
+@pytest.mark.costly
 def test_a_job_shows_why_it_is_about_to_fail(session):
     report = session.reports["test_failed_while_the_pod_stops"]
     assert "failed=1, terminating=1, FailureTarget (DeadlineExceeded)" in report
 
 
+@pytest.mark.costly
 def test_a_margin_names_the_workloads_that_the_test_creates(session):
     report = session.reports["test_failed_while_the_pod_stops"]
     assert "if each new workload stops in under" in report
 
 
+@pytest.mark.costly
 def test_a_query_for_objects_that_have_been_deleted_is_not_doubtful(session):
     assert "never matched an object: objects(ConfigMap)" not in session.output
     assert "never matched an object: objects(Job)" in session.output

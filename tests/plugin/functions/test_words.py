@@ -93,6 +93,7 @@ def test_a_failure_speaks_of_the_function(session, name, phrase):
     assert not WORDS_OF_MACHINES.search(report), report
 
 
+@pytest.mark.costly
 def test_a_warning_speaks_of_the_function(session):
     assert "create it in the function and pass it" in session.output
 

@@ -189,7 +189,7 @@ def test_a_request_that_is_always_rejected_hides_no_finding_under_faults(tmp_pat
     assert result.found.ids[0].startswith(LOST_ACCOUNT)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_an_accepted_object_hides_no_other_in_the_same_run(tmp_path):
     body = """
         is_first = is_new(site, "configmaps")

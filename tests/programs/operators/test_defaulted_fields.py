@@ -8,7 +8,7 @@ from wavetank.programs.operators.cluster import UP_TO_DATE_INVARIANT
 from wavetank.programs.operators.hunt import OperatorHunt
 from wavetank.programs.operators.program import OperatorProgram
 
-pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shared_fork_server")]
+pytestmark = [pytest.mark.costly, pytest.mark.usefixtures("shared_fork_server")]
 
 OPERATOR = """
 import sys

@@ -36,7 +36,7 @@ def _working_directory(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_state_left_in_a_file_is_bad_input(tmp_path):
     source = """
     import sqlite3

@@ -104,7 +104,7 @@ def reconcile(site):
     assert run_creation_scenario(hunt_for(tmp_path, source)).cluster.broken == (RESTS,)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("no_nodes")
 def test_pass_lists_objects_that_were_never_found(tmp_path, capsys, monkeypatch):
     source = """

@@ -61,6 +61,7 @@ def test_an_optional_child_that_misses_a_later_edit_is_found(tmp_path, switch, k
     assert ignored_fields(tmp_path, switch, kept)[0] == expected
 
 
+@pytest.mark.costly
 def test_an_edit_that_is_invalid_only_after_another_stays_in_use(tmp_path):
     source = """
     if spec["expose"] and spec["size"] > 1:

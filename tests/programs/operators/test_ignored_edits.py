@@ -97,7 +97,7 @@ def test_of_several_edits_only_the_ignored_one_is_blamed(tmp_path):
     assert ignored_in(hunt, OperatorPlan(0, (create, ignored, applied))) == ["spec.initImage"]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("field", "status"),
     [
@@ -114,7 +114,7 @@ def test_a_status_that_records_or_awaits_the_edit_is_no_refusal(tmp_path, field,
     assert ignored_in(hunt, find_scenario(hunt, f"spec.{field}")) == [f"spec.{field}"]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(("verb", "covered"), [("edit", [True, True]), ("remove", [False, True])])
 def test_an_accepted_removal_does_not_cover_other_edits(ignores_everything, verb, covered):
     hunt = ignores_everything
@@ -229,7 +229,7 @@ def test_a_correct_operator_passes_and_the_pass_lists_unchecked_fields(tmp_path)
     assert_documented("\n".join(result.coverage.lines()))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_plan_that_release_0_3_0_stored_is_read(ignores_everything):
     plan = find_scenario(ignores_everything, "spec.port")
     trace = ignores_everything.judged(plan, ()).cluster.trace(UP_TO_DATE_INVARIANT)

@@ -19,6 +19,7 @@ def test_a_time_limit_that_ends_the_hunt_early_leaves_it_undecided():
     assert "before it tested an edit, a deletion, a deleted child, a fault" in result.doubts[0]
 
 
+@pytest.mark.costly
 def test_a_step_limit_does_not_hide_a_bug_that_needs_no_fault():
     program = OperatorProgram(str(CASES / "keeps_its_finalizer.py"))
     result = OperatorHunt(program, case_config()).go(Budget(steps=1), 0)

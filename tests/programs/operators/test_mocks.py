@@ -256,7 +256,7 @@ def run_command(tmp_path, *command):
     return code, (tmp_path / "operator.log").read_text()
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("websockets", ["true", "false"])
 def test_client_go_runs_a_command_over_websocket_and_spdy(tmp_path, monkeypatch, websockets):
     kubectl = require_kubectl(34)  # 1.32 logs its requests in another format

@@ -136,7 +136,7 @@ def test_orphaned_objects_are_reported(tmp_path: Path) -> None:
     assert left.cluster.broken == ("operator_leaves_no_orphaned_objects",)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_operator_that_never_stops_writing_is_reported(tmp_path: Path) -> None:
     one_more = 'site["name"] + str(int(time.time()))'
     hunted = hunt_for_plain_operator(tmp_path, MAKES_A_MAP.replace('site["name"]', one_more))

@@ -139,6 +139,7 @@ def test_a_value_may_be_meant_only_for_new_replicas(tmp_path):
     ]
 
 
+@pytest.mark.costly
 def test_a_new_image_restarts_the_containers_of_a_bare_pod(tmp_path):
     source = """
     apply()

@@ -128,7 +128,7 @@ def test_denied_edits_of_one_part_of_the_spec_do_not_delay_a_verdict(tmp_path, m
     assert result.is_complete and len(result.coverage.untested) == MAX_EDIT_SCENARIOS
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("reads_namespace", [True, False])
 def test_a_generated_namespace_is_named_as_a_possible_cause(tmp_path, reads_namespace):
     text = (CASES / "site.yaml").read_text().replace("namespace: default", "namespace: team")

@@ -168,7 +168,7 @@ def render(chart, data, values=()):
     return data_by_name(config, "ConfigMap")["settings"], [e.split(",")[0] for e in supplied]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_values_that_templates_require_get_placeholders(chart):
     helper = '{{ define "url" }}{{ .Values.auth.url | required "give a \\"URL\\"" }}{{ end }}'
     write(chart / "templates/_helpers.tpl", helper)

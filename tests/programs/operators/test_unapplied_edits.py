@@ -93,6 +93,7 @@ def verdict(hunt, *words):
     return " ".join(str(each).removeprefix(PREFIX) for each in ids) or passed
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("reason", "message", "expected"),
     [
@@ -227,6 +228,7 @@ def test_replicas_are_left_to_an_autoscaler(tmp_path, target, expected):
     assert verdict(site_hunt(tmp_path, source), "size") == expected
 
 
+@pytest.mark.costly
 def test_an_applied_edit_does_not_hide_the_next(tmp_path):
     hunt = site_hunt(tmp_path, "expose(); start_job()", image="a:1")
     first, second = (find_scenario(hunt, each).operations for each in ("size", "image"))
@@ -234,12 +236,14 @@ def test_an_applied_edit_does_not_hide_the_next(tmp_path):
     assert outcome.cluster.ignored_fields == (("Site", "spec.image"),)
 
 
+@pytest.mark.costly
 def test_a_script_may_end_with_a_refused_edit(tmp_path):
     hunt = site_hunt(tmp_path, HOLDS_BACK % ("!=", "Immutable", ""))
     outcome = hunt.judged(find_scenario(hunt, "size"), ())
     assert hunt.oracle.complaints(outcome) and not first_run_doubts(hunt.oracle, outcome)
 
 
+@pytest.mark.costly
 def test_a_refused_edit_does_not_excuse_a_resource_that_was_never_ready(tmp_path):
     source = HOLDS_BACK.replace('True, "Applied"', 'spec["size"] > 1, "Quorum"')
     hunt = site_hunt(tmp_path, source % ("!=", "Immutable", ""))

@@ -91,7 +91,7 @@ LEFT = "the upgrade leaves ConfigMap default/home behind"
 DIFFERS = "may differ from a fresh installation in "
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("old", "new", "subjects", "note"),
     [

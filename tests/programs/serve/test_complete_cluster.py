@@ -78,7 +78,7 @@ def test_a_pod_waits_for_its_claim_and_events_say_why(client):
     assert client.phase("pods/missing") == "Running"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_ephemeral_volume_claim_is_deleted_with_its_pod(client):
     for name, spec in (("good", CLAIM), ("bad", CLAIM | {"storageClassName": "typo"})):
         volume = {"name": "tmp", "ephemeral": {"volumeClaimTemplate": {"spec": spec}}}
@@ -89,7 +89,7 @@ def test_ephemeral_volume_claim_is_deleted_with_its_pod(client):
     assert client.names("persistentvolumeclaims") == ["bad-tmp"]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_pods_that_wait_for_a_volume_on_their_node_are_no_violation(client):
     client.create("persistentvolumeclaims", "data", spec=CLAIM)
     client.create("pods", "holder", spec=pod_spec_with_claim("data") | {"nodeName": "n1"})
@@ -114,7 +114,7 @@ def test_a_reserved_volume_needs_the_access_modes_of_its_claim(client):
     assert client.phase("persistentvolumeclaims/other") == "Pending"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_zones_the_cordon_taint_and_the_budget_condition(client):
     client.create("deployments", "web", spec=workload_spec(nodeName="n2"))
     client.create("services", "web", spec={"selector": {"app": "web"}, "ports": [{"port": 80}]})

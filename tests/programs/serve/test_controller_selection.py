@@ -127,7 +127,7 @@ def test_namespace_deletion_removes_its_pod_templates():
     assert not get_json(session, "/api/v1/podtemplates")["items"] and not session.broken
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_real_scheduler_binds_a_pod():
     command = [
         require_program("kube-scheduler"),

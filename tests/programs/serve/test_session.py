@@ -76,7 +76,7 @@ def test_pod_has_an_unschedulable_reason_until_it_is_bound() -> None:
     assert scheduled("PUT", f"/api/v1/nodes/{name}", node)["status"] == "True"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_replicated_etcd_responds_after_the_write_is_committed() -> None:
     session = ReplicatedSession(empty_cluster_config())
     made = session.call(Call("somebody", "POST", PODS, body=json.dumps(POD)))

@@ -67,6 +67,7 @@ def test_disconnected_watchers_are_cleaned_up_and_do_not_affect_others() -> None
         stays.connection.close()
 
 
+@pytest.mark.costly
 def test_slow_watcher_gets_backpressure_and_misses_no_event() -> None:
     written = [f"note-{number}" for number in range(10, 22)]
     with serving(time="manual") as cluster:

@@ -434,7 +434,7 @@ def test_routine_rollout_does_not_explain_a_claim_about_labels(tank_simulation):
     assert explain(cluster, lambda state: state.objects("Pod")) is None
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_samples_are_explained_at_their_lowest_point(tank_simulation):
     cluster = start(tank_simulation, workload("web", 1, strategy={"type": "Recreate"}))
     cluster.kubectl.set_image("web", "web:v2")

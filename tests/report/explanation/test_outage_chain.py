@@ -231,7 +231,7 @@ def test_the_remedy_is_for_a_lost_quorum_and_not_for_its_aftermath(start):
     assert "usual remedy: bring a member back sooner" in cause and "snapshot" not in cause
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_one_host_at_a_time_is_not_advised_if_only_one_was_stopped(start):
     cluster = start(topology={"hosts": 2})
     cluster.claim(writes_succeed(within=3))
@@ -370,7 +370,7 @@ def test_a_snapshot_of_a_member_that_was_cut_off(start, fault, text):
     assert "usual remedy: save snapshots from the leader" in cause
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_more_members_are_not_advised_against_the_loss_of_two_zones(start):
     cluster = start(topology={"hosts": 3})
     cluster.claim(writes_succeed(within=5))

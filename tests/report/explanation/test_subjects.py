@@ -238,7 +238,7 @@ def test_load_balancer_excludes_the_nodes_of_the_pods(tank_simulation):
     assert line_of(found) == "externalTrafficPolicy: Local"
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_rejection_by_a_webhook_says_why_the_webhook_is_down(tank_simulation):
     cluster = start(tank_simulation, workload("web", 1), *gate())
     cluster.kubectl.scale("gate", 0)

@@ -149,7 +149,7 @@ def random_workloads(random):
         yield workload(name, replicas, random.choice((100, 400, 600, 900)), **rule)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("seed", (0, 2, 4, 5, 6, 7, 8, 9))
 def test_each_workload_reaches_the_maximum_of_an_exhaustive_search(cluster, seed):
     random = Random(seed)

@@ -86,7 +86,7 @@ def test_both_reductions_save_99_percent_of_steps() -> None:
     assert (explored.searched.distinct, explored.searched.generated) == (13_384, 36_216)  # of 4.2 M
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     "words",
     [

@@ -78,7 +78,7 @@ def test_depth_first_misses_nothing_within_its_depth() -> None:
     )
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_depth_first_is_complete_if_its_depth_covers_all_states() -> None:
     deepest = explore(QUESTION).searched.depth
     for depth in (deepest, deepest + 1):

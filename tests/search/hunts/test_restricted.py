@@ -71,7 +71,7 @@ def test_full_starts_converged_without_a_false_alarm():
     assert not request.carry_out().traces
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("driver", [name for name in DRIVER_NAMES if name != "explore"])
 def test_every_driver_obeys_the_restrictions(driver):
     request = HuntRequest.of(model="kube", budget="100", driver=driver, restrictions=ONLY_SCALE)

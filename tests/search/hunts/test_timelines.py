@@ -87,6 +87,7 @@ def violated_invariants(report):
     return [each["invariant"] for each in report["counterexamples"]]
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("seed", ["2", "6", "7"])
 def test_the_effect_of_a_node_crash_is_found_with_any_seed(project, seed):
     report = project("hunt", READY, *CRASH, "--steps", "200", "--seed", seed)

@@ -20,7 +20,7 @@ from wavetank.search.scenarios.seed_corpus import Scenario, seed_tiers, shipped_
 CHECKER = Checker.of(KUBE, invariants_for(KUBE, ""))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("subject", all_subjects())
 def test_a_recipe_builds_the_same_valid_cluster_again(subject):
     random = Random(0)
@@ -29,7 +29,7 @@ def test_a_recipe_builds_the_same_valid_cluster_again(subject):
     assert KUBE.start(build_cluster({"subject": subject}).config).names
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_same_seed_gives_the_same_scenarios():
     def scenarios():
         search = ScenarioSearch(Checker.of(KUBE, ()), Random(5))

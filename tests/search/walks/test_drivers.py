@@ -98,7 +98,7 @@ def test_interim_traces_are_replaced_but_existing_ones_remain(tmp_path: Path) ->
     assert [read_trace(each) for each in sorted(tmp_path.iterdir())] == [old, last]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_shrinking_removes_unneeded_servers_nodes_and_objects() -> None:
     order, process = HuntRequest.of(defect="B1"), "replicaset-controller"
     made = [CatchUp("deployment-controller"), CatchUp(process)]

@@ -34,7 +34,7 @@ def test_unrecorded_requests_match_the_upstream_source(sequence: RequestSequence
         assert outcome.agrees, outcome.difference()
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("sequence", tuple(read_recording(SAMPLE)), ids=lambda each: each.name)
 def test_recorder_requests_match_the_recording(sequence: RequestSequence) -> None:
     if sequence.name.startswith("rules"):

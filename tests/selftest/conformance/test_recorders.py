@@ -43,7 +43,7 @@ def fresh(tmp_path):
     return ["conform", "fresh", "--bin", str(tmp_path), "--output", str(tmp_path), "--seed", "1"]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_rounds_after_a_difference_count_as_disagreeing(fresh, tmp_path, capsys):
     _, scenario = next(read_json_lines(RECORDED / "fresh/cluster_2701.jsonl.gz", ""))
     scenario["rounds"] = scenario["rounds"][:3]

@@ -117,7 +117,7 @@ def test_probes_detect_infected_mutants_without_changing_behaviour(question) -> 
     assert (strict.id in infected) == (question == (2, 2, ""))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_larger_sample_contains_the_smaller_one() -> None:
     files = find_model_files(["model/scheduler"])
     few, more = sample_mutations(files, 5, seed=1), sample_mutations(files, 20, seed=1)

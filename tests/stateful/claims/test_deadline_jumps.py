@@ -108,6 +108,7 @@ def test_a_condition_that_reads_the_clock(tank_simulation, start, declare, name,
         assert fails(tank_simulation(machine=machine), step) == is_overdue
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("declare", [with_subjects, with_precondition])
 def test_subjects_and_preconditions_are_watched_too(tank_simulation, start, declare):
     machine = declare(lambda state: not 61 <= state.clock - start < 68, 4)
@@ -123,6 +124,7 @@ def test_heartbeats_that_a_jump_would_skip_are_not_late(tank_simulation, declare
     assert not fails(tank_simulation(machine=declare(is_fresh, 0)), 600, wait=600)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(("limit", "is_overdue"), [(9, True), (10, False)])
 @pytest.mark.parametrize("step", [15, 1])
 def test_a_violation_that_the_jump_itself_ends(tank_simulation, limit, is_overdue, step):
@@ -185,6 +187,7 @@ def test_a_condition_that_ignores_the_clock_adds_no_step(tank_simulation):
     assert len(steps) == 1
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("declare", [with_method, with_function])
 def test_a_timeline_and_its_replay_see_the_last_jump(start, declare):
     class Late(declare(lambda state: not 1000 <= state.clock - start < 1010, 8)):

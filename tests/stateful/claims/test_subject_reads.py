@@ -135,6 +135,7 @@ def outcome(start, check, change, seconds):
     return len(cluster._wavetank.run.actions), cluster.state.clock, message
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("check", "change", "seconds"),
     [

@@ -56,6 +56,7 @@ def test_converge_waits_for_a_retry_unless_it_has_a_deadline(start):
     assert cluster.converge()
 
 
+@pytest.mark.costly
 def test_a_retry_that_would_fail_again_is_neither_awaited_nor_blamed(start):
     cluster = exceed_quota(start, 700)
     began = cluster.state.clock
@@ -80,6 +81,7 @@ def test_converge_waits_for_each_back_off_of_a_rollout(start):
     assert cluster.state.clock - began > 600
 
 
+@pytest.mark.costly
 def test_only_the_recovery_phase_waits_for_a_controller_that_has_given_up(start):
     cluster = start(webhook("deny: closed", "replicasets"), machine=Recovers)
     reject_for(cluster, 180, workload(replicas=2))
@@ -142,6 +144,7 @@ def test_an_idle_replica_set_has_no_timer(start):
     assert not cluster.state.processes["replicaset-controller"].later
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("kind", ["Deployment", "StatefulSet", "DaemonSet", "Job"])
 def test_overlapping_syncs_violate_no_built_in_invariant(start, kind):
     cluster = start(webhook("slow 3"), control_plane=ControlPlaneConfig())

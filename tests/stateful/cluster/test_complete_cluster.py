@@ -56,6 +56,7 @@ def names(objects):
     return [each.metadata.name for each in objects]
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("machine", [KubeMachine, NetworkMachine, FullMachine])
 def test_pods_and_nodes_have_the_fields_that_a_kubelet_reports(start, machine):
     cluster = start(workload(), SERVICE, machine=machine)

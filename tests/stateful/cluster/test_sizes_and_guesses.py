@@ -139,6 +139,7 @@ def test_given_nodes_are_not_enlarged(tmp_path):
     assert not load_machine_setup(machine(path, start_converged=False)).assumptions.larger_nodes
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("storage", "moves"),
     [

@@ -47,6 +47,7 @@ def cause_of(cluster, check):
     return found.lines() if found else ()
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("fault", "seconds", "recovery"),
     [(OUTAGE, 0, 0), (OUTAGE, 5, 12), (OUTAGE, 200, 63), (PARTITION, 44, 0), (PARTITION, 240, 22)],

@@ -159,6 +159,7 @@ def test_a_short_cut_off_can_fail_a_request_quickly():
     assert replays(trace, go, Kube)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("wait", [0, 31])
 def test_a_write_that_a_cut_off_has_timed_out_can_arrive_later(wait):
     def go(self):

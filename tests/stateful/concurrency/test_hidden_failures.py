@@ -99,12 +99,14 @@ def test_the_caller_of_a_retry_can_expect_it_to_give_up(library, name):
     in_client(client)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("name", ["like_backoff", "with_timeout_error"])
 def test_a_client_that_is_stopped_while_it_retries_has_not_failed(library, name):
     client = partial(getattr(library, name), failing(99))
     once(lambda self: self.concurrently(client, stop_after=2.5))
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("name", "options"),
     [
@@ -127,6 +129,7 @@ def test_a_retry_that_gives_up_quietly_fails_unless_its_result_is_used(library, 
         once(ignores)
 
 
+@pytest.mark.costly
 def test_a_retry_that_gives_up_in_a_callback_fails_the_test(library):
     with pytest.raises(AssertionError, match="not yet"):
         in_client(lambda: library.each_round(lambda: library.with_timeout_error(failing(99))))
@@ -135,6 +138,7 @@ def test_a_retry_that_gives_up_in_a_callback_fails_the_test(library):
 # Swallowed assertions.
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     "name",
     [
@@ -170,6 +174,7 @@ def raise_local_subclass():
     raise Local
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     "check",
     [
@@ -207,6 +212,7 @@ def test_a_librarys_own_assertion_is_not_the_users(library):
     in_client(lambda: catching.once(lambda: library.validate(None)))
 
 
+@pytest.mark.costly
 def test_an_assertion_that_a_library_converts_reaches_the_caller(library):
     def client():
         with pytest.raises(ValueError, match=r"^$"):
@@ -282,6 +288,7 @@ def test_an_exception_that_is_retrieved_is_the_programs_business(function):
     assert len(in_loop(main)) == 2
 
 
+@pytest.mark.costly
 def test_an_assertion_that_is_gathered_only_to_be_dropped_fails_the_test():
     async def main(function):
         await asyncio.gather(function(), return_exceptions=True)
@@ -291,6 +298,7 @@ def test_an_assertion_that_is_gathered_only_to_be_dropped_fails_the_test():
         in_loop(partial(main, asserts))
 
 
+@pytest.mark.costly
 def test_a_cancelled_task_is_no_failure():
     async def main():
         tasks = [asyncio.create_task(asyncio.sleep(9)) for _ in range(2)]

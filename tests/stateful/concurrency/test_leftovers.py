@@ -113,6 +113,7 @@ def kept_socket_method():
     return wait
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     "keep",
     [

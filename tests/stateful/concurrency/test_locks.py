@@ -9,6 +9,7 @@ from tests.stateful.concurrency.machines import failure_of, summary_of
 pytestmark = pytest.mark.slow
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("lock", [threading.Lock(), threading.RLock(), threading.Condition()])
 def test_a_lock_from_the_import_excludes_other_clients(lock):
     def go(self):

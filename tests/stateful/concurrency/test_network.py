@@ -247,12 +247,14 @@ def test_a_follower_lags_for_one_read_or_longer_and_never_goes_back():
     assert outcomes == {(1, 1), (0, 1), (0, 0)}
 
 
+@pytest.mark.costly
 def test_a_transaction_with_only_compares_can_be_stale():
     exists = Compare("a", "version", 1)
     assert reads_after_a_write(lambda _, etcd: etcd.txn([exists]).succeeded) == {True, False}
     assert reads_after_a_write(lambda _, etcd: etcd.txn([exists], [Range("a")]).succeeded) == {True}
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     "catch_up",
     [

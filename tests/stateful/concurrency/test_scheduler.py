@@ -266,6 +266,7 @@ def test_a_real_wait_is_an_error_that_names_the_line(monkeypatch):
         summary_of(lambda self: self.concurrently(client))
 
 
+@pytest.mark.costly
 def test_an_invariant_waits_until_a_client_has_seen_its_result():
     class Counted(Etcd):
         writes = 0

@@ -313,6 +313,7 @@ def test_a_report_shows_no_patch_of_a_secret():
     assert "kubectl.patch(Secret default/key, ...)" in brief(failure_of(go, Kube), "Calls")
 
 
+@pytest.mark.costly
 def test_a_crash_is_combined_with_a_switch():
     class Crashing(Etcd):
         faults = {"crash": 1}
@@ -335,6 +336,7 @@ def test_a_crash_is_combined_with_a_switch():
     } == {"switch", None}
 
 
+@pytest.mark.costly
 def test_a_late_write_is_combined_with_another_order():
     def go(self):
         etcd = self.etcd_client()

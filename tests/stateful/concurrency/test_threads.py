@@ -76,6 +76,7 @@ def test_a_wait_takes_simulated_time(where, wait):
     assert once(where(go)) == 40
 
 
+@pytest.mark.costly
 @everywhere
 def test_a_race_of_two_threads_is_found(where):
     def go(self):
@@ -203,6 +204,7 @@ def slowly(value):
     return value
 
 
+@pytest.mark.costly
 @everywhere
 def test_no_timeout_expires_while_a_real_thread_works_on_the_result(where, real_pool):
     def go(self):

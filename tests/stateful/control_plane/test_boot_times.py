@@ -89,6 +89,7 @@ def test_only_a_machine_that_boots_hosts_varies_the_boot(base, options, varied, 
     assert setup.start.config.kube.host_boot_seconds == seconds
 
 
+@pytest.mark.costly
 def test_a_boot_inside_another_call_counts():
     class Indirect(ThreeHosts):
         vary = ()

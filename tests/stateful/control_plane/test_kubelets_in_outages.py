@@ -94,6 +94,7 @@ def test_a_partitioned_kubelet_acts_on_its_probes(tank_simulation):
     assert the_pod(cluster).status.container_statuses[0].restart_count == 1
 
 
+@pytest.mark.costly
 def test_a_terminating_pod_is_killed_when_its_grace_period_ends(sole_host):
     cluster = sole_host(behaviours={"api:1": Behaviour(stops_in=None)}, check_model=True)
     pod = the_pod(cluster)
@@ -129,6 +130,7 @@ def test_a_slow_status_write_is_completed(sole_host):
     assert (status.restart_count, status.ready) == (1, True)
 
 
+@pytest.mark.costly
 def test_blocked_pods_do_not_use_up_the_workers(full):
     cluster = full(hosts=1)
     assert cluster.kubectl.scale("web", 15)

@@ -134,7 +134,7 @@ def test_only_what_can_matter_is_varied(members, starts, varies_durations):
     assert bool(space.varying()) == varies_durations
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_plain_test_starts_with_the_declared_leaders_or_the_first_host(tank_simulation):
     declared = ControlPlaneConfig(hosts=REORDERED, etcd_leader="a", lease_holder="c")
     for topology, leader, holder in (
@@ -175,7 +175,7 @@ def rebooting(hosts, **members):
     return type("Rebooting", (Reboot,), {"control_plane": topology, **members})
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("hosts", ["abc", "cab"])
 @pytest.mark.usefixtures("no_margins")
 def test_a_failure_names_the_holder_that_it_needs_and_replays(hosts):
@@ -211,7 +211,7 @@ def test_a_trace_of_format_9_starts_at_the_first_host():
         assert leaders_of(machine().state) == {"c"}
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_pass_counts_the_placements():
     machine = rebooting(list("abc"), reconciles=controllers_reconcile(within=30))
     summary = run_test(machine, stateful_step_count=100)
@@ -219,7 +219,7 @@ def test_a_pass_counts_the_placements():
     assert "if c holds the Leases at the start: the one disturbance" in summary
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_placement_from_which_nothing_was_played_is_not_sampled(monkeypatch):
     monkeypatch.setattr("wavetank.stateful.searches.budget.STEPS_PER_RULE", 1)
     machine = rebooting(list("abc"), reconciles=controllers_reconcile(within=30))
@@ -256,7 +256,7 @@ def add_rack_fault():
     add_rule("full", fault_rule("small_rack_outage", SmallRackOutage, outage, lambda state: ()))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.usefixtures("no_margins")
 def test_a_custom_fault_hits_the_leader_too():
     add_rack_fault()

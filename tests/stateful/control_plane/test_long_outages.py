@@ -63,6 +63,7 @@ def test_a_power_loss_resets_the_back_off(full):
     assert seconds_until(cluster, can_write) <= 2
 
 
+@pytest.mark.costly
 def test_a_host_that_returns_without_a_quorum_backs_off(full):
     cluster = full(hosts=2)
     assert cluster.inject("crash_host", "cp1")

@@ -67,7 +67,7 @@ def test_manifests_keep_the_schedulers_and_bad_images_of_the_config(tank_simulat
     assert len(cluster.state.objects("Pod")) > len(cluster.state.ready_pods("web"))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("process", ["scheduler", "replicaset-controller"])
 def test_a_sole_host_has_no_standby(full, process):
     cluster = full(hosts=1)

@@ -90,6 +90,7 @@ def test_a_client_agrees_with_python(name, native):
     assert repr(runner_of(name).as_client()) == native[name]
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("name", PROGRAMS)
 def test_an_operator_agrees_with_python(name, native, sandboxed):
     if name in REFUSED_IN_SANDBOX:

@@ -103,6 +103,7 @@ TIME_READERS = {
 }
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("skips_ticks", [False, True])
 @pytest.mark.parametrize("reader", TIME_READERS)
 def test_an_invariant_that_reads_the_time_sees_each_second(tank_simulation, reader, skips_ticks):

@@ -64,6 +64,7 @@ def test_a_plain_test_passes_and_its_steps_replay_without_a_violation(simulate_d
     assert not cluster.state.has_power("n2")
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     "undo",
     [lambda c: c.workers.power_on("n2"), lambda c: c.kubectl.delete("node/n2")],

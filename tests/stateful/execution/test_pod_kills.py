@@ -74,6 +74,7 @@ def test_one_pod_is_rejected_and_never_starts(cluster):
     assert (run.exit_code, run.finished_at - run.started_at) == (0, 60)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("kept_steps", [1, 2000])
 def test_runs_outlive_their_pods_and_nodes(cluster, monkeypatch, kept_steps):
     monkeypatch.setattr(container_history, "MAX_PENDING_STEPS", kept_steps)

@@ -116,6 +116,7 @@ def test_equal_values_of_a_bundle_stay_apart_and_reports_show_each_change():
     assert failing_calls(Tickets)[1:] == ["use(data=[{'uses': 0}])", "use(data=[{'uses': 1}])"]
 
 
+@pytest.mark.costly
 def test_a_watch_and_a_client_come_from_two_bundles():
     class Watches(Quiet):
         clients = Bundle("clients")
@@ -185,6 +186,7 @@ def test_a_call_without_the_call_that_filled_its_bundle_is_skipped_and_consumes_
     assert failure.script.entries[-1].arguments["b"].results == [ResultId("make", 1, 0)]
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("strategy", "choose"),
     [

@@ -81,7 +81,7 @@ def test_a_fault_heals_by_itself_after_its_seconds(tank_simulation):
     assert cluster.state.clock - began == 33
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_standby_takes_over_from_a_crashed_leader(tank_simulation):
     cluster = tank_simulation(config=KubeConfig(controller_replicas=2))
     cluster.inject("crash_process", cluster.state.controller_leader("scheduler"))

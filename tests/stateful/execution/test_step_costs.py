@@ -140,6 +140,7 @@ def test_the_start_shares_the_turns_of_proxies_and_reaches_the_same_state(start,
     assert 0 < 4 * few < many
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("manifest", "replays"),
     [(APP.format(name="new"), 0), (CONFIG_MAP, 0), (JOB, 1)],

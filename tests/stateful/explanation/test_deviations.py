@@ -132,6 +132,7 @@ def test_a_test_of_one_reference_check_does_not_go_on():
     assert not section(error, "Bug or design change")
 
 
+@pytest.mark.costly
 def test_an_interrupted_search_is_undecided_and_keeps_the_deviation(scaling, monkeypatch):
     def interrupt(*_):
         raise KeyboardInterrupt

@@ -116,7 +116,7 @@ def test_a_limit_that_ends_a_random_run_does_not_refute_the_candidate(app, monke
     assert lines[0].startswith("none was verified within") and "passed the screening" in lines[1]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_no_remedy_is_tried_for_a_misspelt_field(app):
     def reads_image(self):
         assert all(pod.status.ready or pod.image for pod in self.state.pods_of("web"))

@@ -75,6 +75,7 @@ def test_an_atomic_rule_gets_no_fault_and_the_summary_says_so(shrinking, order):
     assert "\n  inside rules" not in summary
 
 
+@pytest.mark.costly
 def test_an_initializer_gets_no_fault(shrinking):
     class Shop(shrinking):
         @initialize()
@@ -274,6 +275,7 @@ def test_converge_gets_faults_without_fair_time(shrinking):
     assert "waits, at the start of converge()" in section(counterexample(Shop))
 
 
+@pytest.mark.costly
 def test_a_pass_names_the_faults_of_requests_as_not_tried(base):
     class Shop(base):
         faults = {"crash_node": 1, "lose_answer": 1}

@@ -24,7 +24,7 @@ def replicas(machine):
     return machine.state.get("Deployment", "web").spec.replicas
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_it_runs_once_in_a_run(base):
     class Shop(base):
         @procedure

@@ -33,6 +33,7 @@ def test_a_timeout_is_not_repeated_or_shrunk(app, has_timelines):
     assert len(calls) == 1
 
 
+@pytest.mark.costly
 def test_a_deadline_in_a_plain_test_does_not_absorb_a_timeout(app):
     class Slow(app(deployment(replicas=1))):
         @invariant()

@@ -101,7 +101,7 @@ def test_the_phase_of_a_startup_probe_decides_when_a_pod_is_ready(start, phase, 
 SLOW_LIVENESS = HTTP | {"initialDelaySeconds": 15, "periodSeconds": 30, "failureThreshold": 2}
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("probe", "startup", "restarting_phases"),
     [(TCP, 20, ()), (TCP, 24, ("early", "late")), (SLOW_LIVENESS, 58, ("usual", "late"))],

@@ -126,7 +126,7 @@ def test_the_search_puts_the_pods_together_and_names_both(neighbours):
     assert " used up the 4Gi of n1: it has no memory limit; it took down proxy-" in cause
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_pass_says_that_the_limits_prevent_the_fault(neighbours):
     summary = run_test(neighbours(PROXY, build("limits: {memory: 1Gi}")), is_verbose=False)
     assert "exhaust_memory cannot happen: in every run, each container had a memory" in summary

@@ -45,6 +45,7 @@ def script(text):
     return f"{{exec: {{command: [sh, -c, '{text}']}}}}"
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("hook", "startup", "restarts"),
     [

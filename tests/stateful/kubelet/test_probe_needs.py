@@ -23,7 +23,7 @@ def start(tank_simulation, tmp_path):
     return run
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @SCRIPTED
 @pytest.mark.parametrize(
     ("probe", "ready_pods", "is_restarted"),

@@ -74,6 +74,7 @@ def test_teardown_sees_the_end_of_a_slow_rollout(app, tank_simulation, kind, opt
     assert seen == [["web:v2"]]
 
 
+@pytest.mark.costly
 def test_a_drain_that_waits_for_slow_replacements_is_not_blocked(tank_simulation, app):
     budget = BUDGET.replace("minAvailable: 2", "maxUnavailable: 1")
     manifests = app(NODE, workload("Deployment", replicas=2), budget).manifests

@@ -390,6 +390,7 @@ def test_an_exception_that_ends_a_librarys_thread_is_the_cause():
     assert re.search(f"{event}: found undefined alias 'undefined'", brief(trace, "Calls"))
 
 
+@pytest.mark.costly
 def test_a_librarys_task_is_listed_when_it_has_ended():
     async def go(self):
         await asyncio.sleep(3)

@@ -68,7 +68,7 @@ def play(tank_simulation, tmp_path):
     return play
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("entry", "step", "is_accepted"),
     [
@@ -139,14 +139,14 @@ def test_another_rollout_during_a_surge_does_not_revoke_an_acceptance(play):
     assert play(overlap, documents=app("db", 1, probe=False) + app("web", 1))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_an_accepted_outage_may_outlast_a_deadline(play):
     assert not play(crash, within=30)
     accept("node-loss-outage")
     assert play(crash, within=30)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_an_annotation_accepts_unless_the_option_is_off(play):
     documents = app("db", 1)
     documents[0]["metadata"]["annotations"] = {"wavetank.dev/accept": "node-loss-outage"}
@@ -155,7 +155,7 @@ def test_an_annotation_accepts_unless_the_option_is_off(play):
     assert not play(crash, documents=documents, accepted_findings=False)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_option_names_another_file_whose_namespace_applies(play):
     accept("node-loss-outage=Service shop/db", name="known.yaml", namespace="shop")
     assert play(crash, accepted_findings="known.yaml") and not play(crash)

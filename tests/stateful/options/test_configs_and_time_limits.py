@@ -67,7 +67,7 @@ def test_a_limit_that_only_the_delays_exceed_fails():
         run_test(Pause)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_loop_in_which_only_delays_pass_ends():
     class Spin(Quiet):
         @procedure(within=10)  # only the loop takes so long

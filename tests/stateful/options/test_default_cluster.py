@@ -167,13 +167,13 @@ VERDICTS = {
 }
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("scenario", VERDICTS)
 def test_a_default_cluster_has_its_parts(start, scenario):
     assert scenario(start) == VERDICTS[scenario]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("scenario", VERDICTS)
 def test_a_default_cluster_satisfies_the_built_in_invariants(start, scenario):
     assert scenario(lambda *objects: start(*objects, check_model=True)) == VERDICTS[scenario]
@@ -225,7 +225,7 @@ def test_unused_classes_change_no_finding_of_check(objects, tmp_path, capsys):
     assert "pods-never-ready" not in dict(findings).values()
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_an_upgrade_that_adds_storage_passes_and_states_its_assumption(tmp_path, capsys):
     (old := tmp_path / "old.yaml").write_text(as_text([workload(strategy={"type": "Recreate"})]))
     (new := tmp_path / "new.yaml").write_text(as_text([claim(), web_with_claim()]))

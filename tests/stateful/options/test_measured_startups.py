@@ -137,6 +137,7 @@ def test_check_from_a_dump_uses_it(tmp_path, monkeypatch, capsys, old, new, code
     assert ("was ready after 90 seconds" in capsys.readouterr().out) == bool(code)
 
 
+@pytest.mark.costly
 def test_a_renamed_container_keeps_it_in_a_test(tank_simulation, tmp_path):
     cluster = tank_simulation(write_dump(tmp_path, web(READY), node("n1")))
     renamed = web(READY | LIVE)

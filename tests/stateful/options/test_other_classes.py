@@ -39,7 +39,7 @@ def test_option_of_another_class(tank_simulation, base, name, owner):
         tank_simulation(machine=base, **{name: True})
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_option_of_another_class_in_the_class_body_is_an_error():
     class Mine(RaftMachine):
         confirm_with_z3 = True

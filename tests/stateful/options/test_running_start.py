@@ -111,7 +111,7 @@ def run_machine(path, claim, **options):
     machine.TestCase().runTest()
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     "left_out", [(), ("ReplicaSet",), ("Deployment",), ("Deployment", "ReplicaSet")]
 )
@@ -255,7 +255,7 @@ def test_webhook_is_enforced_from_the_first_step(tank_simulation, save, machine)
     assert not cluster.run_until(lambda state: state.pods_of("gate"), within=60)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("declared", ["", "memory=100Mi opens_after=5"])
 @pytest.mark.parametrize(("policy", "recovers"), [("OrderedReady", False), ("Parallel", True)])
 def test_ordered_members_with_a_quorum_cannot_restart(

@@ -36,6 +36,7 @@ def test_an_option_can_change_between_two_tests_of_a_class(web):
     assert "timelines" not in run_test(web)
 
 
+@pytest.mark.costly
 def test_an_option_can_change_in_place(web):
     web.faults = {"container_crashes": 1}
     assert "crash_node" not in run_test(web)

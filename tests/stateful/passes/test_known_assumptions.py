@@ -60,6 +60,7 @@ def queue_worker():
     return [workload("web", 1), scaler]
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("way", ["set_load", "annotation"])
 def test_an_external_metric_scales_without_a_warning(warnings_of, way):
     def load(self):

@@ -83,7 +83,7 @@ def test_a_rule_may_update_its_records_after_a_request(app):
     assert "rules called: scale_twice" in run_test(Shadow)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     "machine", [KubeMachine, pytest.param(FullMachine, marks=pytest.mark.slow)]
 )
@@ -221,7 +221,7 @@ def test_a_pass_names_unused_rules_and_missed_targets(app):
     assert "shrink never" in summary and "targets missed: web_has_ninety_pods" in summary
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_machine_chooses_among_the_declared_invariants(app):
     @always("kube")
     def web_has_three_pods(cluster):
@@ -286,7 +286,7 @@ def test_a_long_list_of_assumed_objects_is_cut(app):
     assert any(each.endswith("Secret default/s19 and 2 more") for each in notes)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("name", "hint"),
     [

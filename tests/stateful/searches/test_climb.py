@@ -104,7 +104,7 @@ def test_the_work_of_client_libraries_shortens_a_climb(app, monkeypatch):
     assert 0 < runs_at(2_000) < runs_at(0) / 2
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("has_deadline", [True, False])
 def test_claim_about_the_control_plane_is_climbed_if_it_has_a_deadline(has_deadline):
     class Servers(KubeMachine):

@@ -72,6 +72,7 @@ def test_the_search_for_placements_leaves_out_a_created_workload(tmp_path, kind)
     assert pop_totals()
 
 
+@pytest.mark.costly
 def test_a_controllers_annotation_raises_a_deployments_generation(tank_simulation, tmp_path):
     cluster = tank_simulation(add_creator(tmp_path, "Deployment"))
     generations = []

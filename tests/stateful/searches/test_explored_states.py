@@ -192,6 +192,7 @@ def test_replicas_on_equal_nodes_are_different_targets(app):
     assert CrashNode("n2") in brief_counterexample(Rollout).actions
 
 
+@pytest.mark.costly
 def test_no_pair_is_visited_if_the_limits_allow_one_disturbance(cordons, visits):
     class Once(cordons):
         max_user_operations = 1

@@ -177,6 +177,7 @@ def test_no_built_in_client_shares_the_runs_of_a_helper(machine, tmp_path, monke
     run(machine)
 
 
+@pytest.mark.costly
 def test_the_search_starts_again_if_a_run_asks_for_a_client_whose_name_is_hidden():
     shared = []
 
@@ -235,6 +236,7 @@ def test_healthy_watches_deliver_more_events_than_a_busy_group_has_passes(
     assert [len(each.poll().events) for each in (*busy, quiet)] == [70, 70, 1]
 
 
+@pytest.mark.costly
 def test_a_machine_without_a_client_keeps_the_built_in_ones():
     class WithoutClient(Alone):
         @rule()

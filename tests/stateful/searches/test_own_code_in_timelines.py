@@ -198,7 +198,7 @@ def test_the_summary_says_if_no_timeline_could_begin(app):
     assert "timelines: none could be played" in run_test(Shop)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_summary_names_the_rules_that_only_random_runs_called(app):
     class Shop(app(deployment(replicas=1))):
         sizes = Bundle("sizes")

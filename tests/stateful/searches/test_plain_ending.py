@@ -147,6 +147,7 @@ def test_a_claim_does_not_see_what_was_over_when_its_checks_began(factory, start
     assert not failure_at_end(factory)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(("sleep", "fails"), [(5, False), (0, True)])
 def test_a_final_deletion_neither_fails_a_claim_nor_hides_a_failure(factory, start, sleep, fails):
     cluster = start(app(sleep=sleep))
@@ -164,6 +165,7 @@ def test_a_final_deletion_does_not_hide_a_blocked_drain(factory, start):
     assert "has not finished" in failure_at_end(factory)
 
 
+@pytest.mark.costly
 def test_a_final_deletion_can_be_the_repair(factory, start):
     canary = app(probe=False)[0]
     canary["metadata"]["name"] = "canary"

@@ -609,7 +609,7 @@ def test_slice_is_widened_by_a_rule(app):
     assert "2 of 5 workloads (web, other)" in run_test(machine(base, grow=rule()(grow)))
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_the_reason_for_no_slice_names_the_option_that_adds_etcd():
     setup = load_machine_setup(machine(Tank, control_plane=ControlPlaneConfig(hosts=3)))
     assert "test the workloads without control_plane" in why_not_sliced(setup)

@@ -237,7 +237,7 @@ def test_a_pass_counts_the_timelines(app):
     assert "faults injected: none" in summary and "user operations: cordon" in summary
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_truncated_search_is_reported_in_the_summary(app, monkeypatch):
     monkeypatch.setattr("wavetank.stateful.searches.budget.STEPS_PER_RULE", 480)
 

@@ -133,7 +133,7 @@ def test_ten_minute_timer_fires_after_one_clock_jump(manager):
 
 
 @linux
-@pytest.mark.slow
+@pytest.mark.costly
 def test_timers_from_before_a_clock_jump_are_never_reported(manager):
     manager.start()
     timer = manager.settle()
@@ -149,7 +149,7 @@ def test_timers_from_before_a_clock_jump_are_never_reported(manager):
 
 
 @linux
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_killed_program_starts_again_and_leaves_no_file_open(manager):
     def restart(now):
         manager.start(now)

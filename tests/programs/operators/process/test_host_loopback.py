@@ -79,7 +79,7 @@ def command_for(folder, source, *servers):
     return [sys.executable, "-S", str(path), *(str(each.server_port) for each in servers)]
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize("mode", ["", "strict"])
 def test_only_an_allowed_port_is_reached_and_a_taken_port_is_still_free(
     tmp_path, monkeypatch, start_server, mode

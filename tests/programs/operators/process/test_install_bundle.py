@@ -87,7 +87,7 @@ def test_the_operator_gets_its_pod_role_and_webhooks(config, tmp_path):
     assert main(["replay", str(path)]) == 0
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_without_namespaces_paths_in_arguments_lead_to_the_volumes(tmp_path, monkeypatch):
     monkeypatch.setenv("WAVETANK_ISOLATION", "0")
     monkeypatch.setenv("SITE_IMAGE", "mine")

@@ -217,7 +217,7 @@ def test_requests_from_a_web_page_are_refused(tmp_path):
     assert state["ConfigMap default/first"]["data"] == {"code": "403"}
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("program", "message"),
     [

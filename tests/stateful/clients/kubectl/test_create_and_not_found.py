@@ -25,6 +25,7 @@ def error_of(kubectl):
     return kubectl.last_error.code, kubectl.last_error.reason
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("machine", [KubeMachine, FullMachine])
 def test_only_the_first_creation_succeeds(tank_simulation, machine):
     cluster = tank_simulation(machine=machine)

@@ -43,7 +43,7 @@ def test_apply_keeps_replicas_only_if_neither_manifest_has_them(
     assert {pod.spec.containers[0].image for pod in cluster.state.pods_of("web")} == {"web:v2"}
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 @pytest.mark.parametrize(
     "machine", [KubeMachine, pytest.param(FullMachine, marks=pytest.mark.slow)]
 )
@@ -155,7 +155,7 @@ def test_bad_arguments_are_explained(tank_simulation, call, message):
         call(tank_simulation().kubectl)
 
 
-@pytest.mark.slow
+@pytest.mark.costly
 def test_a_trace_with_a_merged_apply_replays(app, tmp_path):
     class Release(app(web(2))):
         @rule()
