@@ -57,10 +57,11 @@ def collect_if_unused(module: pytest.Module, name: str, machine: type[Any]) -> p
         if isinstance(member, type) and getattr(member, "wavetank_machine", None) is machine:
             return None
     names = {each for each, value in members.items() if value is machine}
-    if not names.union(_REFLECTION).isdisjoint(_used_names(tree)):
+    names.update(_REFLECTION)
+    if not names.isdisjoint(_used_names(tree)):
         return None
-    for importer in importers_of(str(module.path)):
-        if not names.union(_REFLECTION).isdisjoint(_mentioned_names(importer)):
+    for importer in importers_of(str(module.path), names):
+        if not names.isdisjoint(_mentioned_names(importer)):
             return None
     if _has_trace(module, machine):
         return None

@@ -10,11 +10,12 @@ import dis
 import linecache
 import os
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator
 from functools import lru_cache
 from inspect import unwrap
 from itertools import chain
 from pathlib import Path
+from stat import S_ISREG
 from types import CodeType, FrameType, SimpleNamespace
 from typing import Any
 
@@ -22,6 +23,9 @@ from wavetank.core.modules.imported_files import file_of_module
 
 _PROJECT_MARKERS = ("pyproject.toml", "pytest.ini", "setup.cfg", "tox.ini", ".git")
 _SKIPPED_FOLDERS = ("__pycache__", "node_modules", "site-packages")
+
+_contents: dict[str, tuple[object, bytes]] = {}
+"""The version and the bytes of each file that a search of the project has read."""
 
 
 def parse_file(file: str) -> ast.Module:
@@ -150,7 +154,7 @@ def unread_globals(module: str, is_wanted: Callable[[str, Any], bool]) -> list[t
         (name, values[name])
         for name in dict.fromkeys(filter(None, map(defined_name, tree.body)))
         if name in values and is_wanted(name, values[name])
-        if not any(is_name_read(name, each) for each in chain([tree], importers_of(file)))
+        if not any(is_name_read(name, each) for each in chain([tree], importers_of(file, [name])))
     ]
 
 
@@ -172,31 +176,53 @@ def is_name_read(name: str, tree: ast.AST) -> bool:
     )
 
 
-def importers_of(file: str) -> Iterator[ast.Module]:
-    """Yield the other files of the project that import this one, whether or not they are loaded."""
+def importers_of(file: str, words: Collection[str]) -> Iterator[ast.Module]:
+    """Yield the other files of the project that import this one, and contain one of the words.
+
+    They need not be loaded.
+    """
     path = Path(file).resolve()
-    name = _module_name(path)
+    name = _module_name(str(path))
     for other in _python_files(_project_folder(path)):
-        try:
-            is_candidate = other != path and other.is_file() and name.encode() in other.read_bytes()
-        except OSError:
-            continue
-        if is_candidate and name in _imported_names(tree := parse_file(str(other))):
+        is_candidate = other != str(path) and _contains(other, words) and _contains(other, [name])
+        if is_candidate and name in _imported_names(tree := parse_file(other)):
             yield tree
 
 
-def helpers_of(file: str) -> Iterator[ast.Module]:
-    """Yield the project's files that this one imports, and the ``conftest.py`` files above it."""
+def helpers_of(file: str, words: Collection[str]) -> Iterator[ast.Module]:
+    """Yield the project's files that this one imports, and the ``conftest.py`` files above it.
+
+    Only those count that contain one of the words.
+    """
     path = Path(file).resolve()
     imported = _imported_names(parse_file(file))
+    conftests = {str(folder / "conftest.py") for folder in path.parents}
     for other in _python_files(_project_folder(path)):
-        is_conftest = other.name == "conftest.py" and other.parent in path.parents
-        if (is_conftest or _module_name(other) in imported) and other.is_file():
-            yield parse_file(str(other))
+        if (other in conftests or _module_name(other) in imported) and _contains(other, words):
+            yield parse_file(other)
 
 
-def _module_name(path: Path) -> str:
-    return path.parent.name if path.stem == "__init__" else path.stem
+def _contains(file: str, words: Collection[str]) -> bool:
+    """Return whether a file may contain one of the words. Only ASCII has a single spelling."""
+    try:
+        content = _content_of(file)
+    except OSError:
+        return False
+    return bool(content) and any(not each.isascii() or each.encode() in content for each in words)
+
+
+def _content_of(file: str) -> bytes:
+    """Return the bytes of a regular file. It is read again only if it has changed."""
+    status = os.stat(file)  # noqa: PTH116
+    version = status.st_ino, status.st_size, status.st_mtime_ns, status.st_ctime_ns
+    if file not in _contents or _contents[file][0] != version:
+        _contents[file] = version, Path(file).read_bytes() if S_ISREG(status.st_mode) else b""
+    return _contents[file][1]
+
+
+def _module_name(file: str) -> str:
+    folder, name = os.path.split(file)
+    return Path(folder).name if name == "__init__.py" else name.removesuffix(".py")
 
 
 def _project_folder(path: Path) -> Path:
@@ -206,12 +232,14 @@ def _project_folder(path: Path) -> Path:
     return Path.cwd() if path.is_relative_to(Path.cwd()) else path.parent
 
 
-def _python_files(root: Path) -> Iterator[Path]:
+def _python_files(root: Path) -> Iterator[str]:
+    """Yield the files as strings, since thousands of ``Path`` objects are slow to create."""
     for folder, subfolders, names in os.walk(root):
         subfolders[:] = sorted(
             each for each in subfolders if not each.startswith(".") and each not in _SKIPPED_FOLDERS
         )
-        yield from (Path(folder, name) for name in sorted(names) if name.endswith(".py"))
+        prefix = folder.removesuffix(os.sep) + os.sep
+        yield from (prefix + name for name in sorted(names) if name.endswith(".py"))
 
 
 def _imported_names(tree: ast.Module) -> set[str]:
