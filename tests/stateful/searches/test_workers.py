@@ -277,6 +277,14 @@ def test_effects_that_cannot_be_noticed_keep_a_test_in_one_process(tmp_path):
     assert not SharedState(KubeMachine, [lambda: re.match("a", str(tmp_path))]).obstacle
 
 
+def test_the_search_for_shared_objects_ends_at_pytests_own(request, monkeypatch):
+    monkeypatch.setattr(request.session, "note", "behind the session", raising=False)
+    for each in (request, request.node, request.session, request.config):
+        shared = SharedState(KubeMachine, [each, "beside it"])
+        assert shared.obstacle == f"the machine's code uses a shared {type(each).__name__} object"
+        assert shared.strings == {"beside it"}
+
+
 def test_threads_and_tracers_prevent_a_fork(monkeypatch):
     monkeypatch.setattr(threading, "active_count", lambda: 2)
     assert "threads" in why_not_fork()

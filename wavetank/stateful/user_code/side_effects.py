@@ -68,6 +68,8 @@ _FRAMEWORKS = ("wavetank", "hypothesis", "attr", "attrs", "typing", "abc")
 
 _FRAMEWORK_ATTRIBUTES = ("_wavetank", "_hypothesis", "_abc_", "__attrs_", "__dataclass_")
 
+_PYTEST_CLASSES = ("FixtureRequest", "Item", "Collector", "Config", "PytestPluginManager")
+
 _ANNOTATIONS = ("__annotations__", "__annotations_cache__")
 
 _CONSTANTS = (
@@ -213,7 +215,7 @@ class SharedState:
         if _package(_module(cls)) in _FRAMEWORKS:
             return ((each, False) for each in gc.get_referents(value))
         if is_shared or self._is_users(_module(cls)):
-            if not all(map(_is_transparent, classes_of(cls))):
+            if _leads_to_session(cls) or not all(map(_is_transparent, classes_of(cls))):
                 name = text_of(cls, "__name__")
                 raise _Unwatchable(f"the machine's code uses a shared {name} object")
             variables_of(value)  # creating it later would look like a change
@@ -351,6 +353,13 @@ def _is_class_or_routine(value: object) -> bool:
 def _reject_programs(module: str) -> None:
     if module.startswith(("wavetank.programs.", "wavetank.stateful.libraries.")):
         raise _Unwatchable("the machine runs other programs")
+
+
+def _leads_to_session(cls: type) -> bool:
+    """Return whether an object is one of pytest's, such as ``request``, that lead to every test."""
+    pytest = sys.modules.get("pytest")  # a command does not import it
+    bases = {id(getattr(pytest, name, None)) for name in _PYTEST_CLASSES}
+    return not bases.isdisjoint(map(id, classes_of(cls)))
 
 
 def _is_transparent(cls: type) -> bool:
