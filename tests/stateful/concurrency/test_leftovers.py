@@ -2,6 +2,7 @@
 
 import asyncio
 import gc
+import io
 import os
 import queue
 import random
@@ -387,6 +388,29 @@ def test_a_client_with_too_many_tasks_leaves_no_coroutine_unawaited(late_reports
 
     with pytest.raises(BadInput, match="tasks"):
         once(lambda self: self.concurrently(spawn, pause=0))
+    gc.collect()
+    assert late_reports == []
+
+
+def test_a_run_keeps_no_buffer_that_a_real_thread_has_used(late_reports):
+    """The threads of a ``ThreadPool`` hold such a view for a moment after each job."""
+
+    def send():
+        view = io.BytesIO(b"job").getbuffer()
+        is_sending.set()
+        may_end.wait()
+        return len(view)
+
+    is_sending = threading.Event()
+    may_end = threading.Event()
+    thread = threading.Thread(target=send)
+    thread.start()
+    is_sending.wait()
+    try:
+        simulated_seconds(partial(time.sleep, 1))
+    finally:
+        may_end.set()
+        thread.join()
     gc.collect()
     assert late_reports == []
 

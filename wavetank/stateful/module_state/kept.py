@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import gc
 import sys
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
+from io import BytesIO
 from types import CodeType, FrameType, FunctionType, ModuleType
 from typing import Any
 
@@ -16,6 +18,12 @@ from wavetank.invariants.visibility import with_nested_code
 from wavetank.stateful.module_state.discovery import is_users_class
 from wavetank.stateful.module_state.references import reachable
 from wavetank.stateful.user_code.call_sites import is_users_file
+
+with BytesIO().getbuffer() as _view:
+    _VIEW_CLASSES = memoryview, type(_view.obj), *map(type, gc.get_referents(_view))
+
+_NOT_HELD = frozenset(map(id, (ModuleType, *_VIEW_CLASSES)))
+"""Holding a real thread's view of a buffer would keep the buffer from being resized or closed."""
 
 _marked: list[object] = []
 
@@ -68,7 +76,7 @@ class Kept:
         marked = (*reachable(_marked), *reachable(fixture_values(are_wide=True)))
         found = [each for each in marked if not issubclass(type(each), type)]
         found += reachable(self._used_in((*frames, *_frames_of_real_threads())), self._used_by)
-        self.objects = {id(each): each for each in found if type(each) is not ModuleType}
+        self.objects = {id(each): each for each in found if id(type(each)) not in _NOT_HELD}
 
     def _used_in(self, frames: Iterable[FrameType]) -> Iterator[object]:
         for frame in frames:
