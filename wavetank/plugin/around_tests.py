@@ -11,7 +11,7 @@ import os
 import sys
 from collections import defaultdict
 from collections.abc import Collection, Generator, Iterator, Mapping
-from contextlib import AbstractContextManager, contextmanager
+from contextlib import AbstractContextManager, ExitStack, contextmanager
 from functools import partial
 from pathlib import Path
 from tempfile import gettempdir
@@ -96,6 +96,7 @@ class GuardAroundTests:
         finally:
             if self._has_guard or (self._file_of_workers and self._file_of_workers.exists()):
                 self._guard().leave_tests()
+                _free_older_objects()
                 self._wrap_finalizers(session, kept=())  # an interrupt leaves some
 
     def _guard(self) -> ProcessGuard:
@@ -145,11 +146,14 @@ class GuardAroundTests:
     ) -> Generator[None, object, object]:
         """Switch to a test. It stays the owner until the next one begins."""
         self._present = item
-        if item in self._fixtures or uses_wavetank(item):
-            self._begin(item)
-        elif guard := _installed_guard():
-            guard.switch_to("")
-        result = yield
+        with ExitStack() as stack:
+            if item in self._fixtures or uses_wavetank(item):
+                self._begin(item)
+                stack.enter_context(_freezing_older_objects())
+            elif guard := _installed_guard():
+                _free_older_objects()
+                guard.switch_to("")
+            result = yield
         self._has_served |= "tank_cluster" in getattr(item, "fixturenames", ())
         if self._has_served and nextitem is not None and nextitem not in self._fixtures:
             self._has_served = False
@@ -181,7 +185,12 @@ class GuardAroundTests:
 
     def _running_node(self, node: object) -> AbstractContextManager[None]:
         tests = self._tests_in.get(node)
-        return self._guard().running(f"code around {tests[0].nodeid}" if tests else "")
+        return self._running(f"code around {tests[0].nodeid}" if tests else "")
+
+    def _running(self, owner: str) -> AbstractContextManager[None]:
+        if not owner:
+            _free_older_objects()
+        return self._guard().running(owner)
 
     # Fixtures.
 
@@ -218,8 +227,31 @@ class GuardAroundTests:
 
         users = (each for each in self._tests_in.get(node, ()) if fixture in self._fixtures[each])
         owner = next((f"a fixture of {each.nodeid}" for each in users), "")
-        with self._guard().running(owner), resuming(permissions):
+        with self._running(owner), resuming(permissions):
             yield
+
+
+@contextmanager
+def _freezing_older_objects() -> Iterator[None]:
+    """Spare the collections of a test, and of its fixtures, the objects from before the block."""
+    from wavetank.core.processes.older_heap import OLDER_HEAP
+
+    with OLDER_HEAP.frozen():
+        yield
+    if OLDER_HEAP.has_grown():
+        from wavetank.stateful.calls.concurrency.finalizers import finalize_older_objects
+
+        finalize_older_objects()
+
+
+def _free_older_objects() -> None:
+    """Run the finalizers that a frozen heap has delayed, before the guard pauses for other code."""
+    from wavetank.core.processes.older_heap import OLDER_HEAP
+
+    if OLDER_HEAP.was_skipped:
+        from wavetank.stateful.calls.concurrency.finalizers import finalize_older_objects
+
+        finalize_older_objects()
 
 
 def _free_objects() -> None:

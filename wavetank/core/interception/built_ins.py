@@ -14,6 +14,8 @@ from functools import cache
 from types import BuiltinFunctionType, ModuleType
 from typing import Any
 
+from wavetank.core.processes.older_heap import OLDER_HEAP
+
 _WORD = ctypes.sizeof(ctypes.c_void_p)
 
 _FASTCALL = 0x80
@@ -90,6 +92,7 @@ def original_function(module: ModuleType, name: str) -> Any:
     """Return a built-in function of a module, even if a mock has taken its place by now."""
     if getattr(function := getattr(module, name), "__self__", None) is module:
         return function
+    OLDER_HEAP.thaw()
     found = (each for each in gc.get_referrers(module) if type(each) is BuiltinFunctionType)
     return next(each for each in found if each.__name__ == name)
 

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
+from wavetank.core.processes.older_heap import OLDER_HEAP
 from wavetank.stateful.guard.default_cluster import configuration_modules
 from wavetank.stateful.guard.opened_kubeconfigs import note_server
 from wavetank.stateful.guard.simulated_address import server_url
@@ -30,6 +31,7 @@ def note_configured_clients() -> None:
     """Count the server of each other configuration as opened, since no guard has seen its file."""
     if not (classes := tuple(_loaded())):
         return
+    OLDER_HEAP.thaw()
     for each in gc.get_referrers(*classes):
         if type(each) in classes and _has_credentials(each):
             note_server(each.host, "a kubeconfig that was loaded before the tests")

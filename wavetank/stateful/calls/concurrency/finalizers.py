@@ -12,6 +12,7 @@ from types import FrameType
 
 from wavetank.core.interception.patches import Patches
 from wavetank.core.modules.frames import outer_frames
+from wavetank.core.processes.older_heap import OLDER_HEAP
 from wavetank.stateful.calls.unwinding import Unwind
 from wavetank.stateful.runtime.callers import NotSimulated
 
@@ -42,7 +43,14 @@ def silence_late_finalizers(patches_of_test: Patches) -> None:
     """Do so until the test ends, and run the remaining ones then."""
     if not isinstance(sys.unraisablehook, _LateFinalizerFilter):
         patches_of_test.set(sys, unraisablehook=_LateFinalizerFilter())
-        patches_of_test.callback(gc.collect)
+        patches_of_test.callback(OLDER_HEAP.collect_newer)
+
+
+def finalize_older_objects() -> None:
+    """Run the finalizers of the objects that were frozen while a test dropped them."""
+    with Patches() as patches:
+        patches.set(sys, unraisablehook=_LateFinalizerFilter())
+        OLDER_HEAP.collect()
 
 
 def is_finalizing(caller: FrameType) -> bool:
