@@ -83,15 +83,19 @@ def test_a_function_behind_a_mock_is_found_among_the_older_objects(check):
     check(go)
 
 
-def test_the_guard_finds_a_client_among_the_older_objects(check, monkeypatch):
+@pytest.mark.parametrize("user_freezes", [False, True])
+def test_the_guard_finds_a_client_among_the_older_objects(check, monkeypatch, user_freezes):
     class Configuration:
         host = "https://127.0.0.1:1"
         api_key = "token"
 
     def go(heap):
+        if user_freezes:
+            gc.freeze()
         with heap.frozen():
             loaded_configurations.note_configured_clients()
         assert noted == [configuration.host]
+        assert (gc.get_freeze_count() > 0) == user_freezes
 
     configuration = Configuration()
     noted = []

@@ -25,7 +25,7 @@ from types import CodeType, FunctionType, ModuleType
 from wavetank.core.conditions.compile_cache import CompiledModule, load_instrumented_module
 from wavetank.core.conditions.goals import SIZE_OUTCOMES, CoverageGoal, goals_of
 from wavetank.core.conditions.runtime import GoalHitLog, probe_globals
-from wavetank.core.processes.older_heap import OLDER_HEAP
+from wavetank.core.processes.older_heap import whole_heap
 
 _COMPONENT_PACKAGES = "controllers scheduler kubelet machines client cluster apiserver"
 _API_HELPER_MODULES = (
@@ -153,13 +153,8 @@ def _relative_path(module: ModuleType) -> str:
 def _swap_code(replacements: dict[ModuleType, dict[CodeType, CodeType]]) -> None:
     """Replace the code of all live functions of some modules, including closures and lambdas."""
     by_globals = {id(vars(module)): table for module, table in replacements.items()}
-    OLDER_HEAP.thaw()
-    frozen = gc.get_freeze_count() > 0
-    if frozen:
-        gc.unfreeze()  # get_objects omits frozen objects
-    functions = [each for each in gc.get_objects() if type(each) is FunctionType]
-    if frozen:
-        gc.freeze()
+    with whole_heap():
+        functions = [each for each in gc.get_objects() if type(each) is FunctionType]
     for function in functions:
         table = by_globals.get(id(function.__globals__))
         if table and (code := table.get(function.__code__)):

@@ -14,7 +14,7 @@ from functools import cache
 from types import BuiltinFunctionType, ModuleType
 from typing import Any
 
-from wavetank.core.processes.older_heap import OLDER_HEAP
+from wavetank.core.processes.older_heap import whole_heap
 
 _WORD = ctypes.sizeof(ctypes.c_void_p)
 
@@ -92,8 +92,9 @@ def original_function(module: ModuleType, name: str) -> Any:
     """Return a built-in function of a module, even if a mock has taken its place by now."""
     if getattr(function := getattr(module, name), "__self__", None) is module:
         return function
-    OLDER_HEAP.thaw()
-    found = (each for each in gc.get_referrers(module) if type(each) is BuiltinFunctionType)
+    with whole_heap():
+        referrers = gc.get_referrers(module)
+    found = (each for each in referrers if type(each) is BuiltinFunctionType)
     return next(each for each in found if each.__name__ == name)
 
 

@@ -1,6 +1,6 @@
 """Freezes the objects from before a test, so that a collection traverses only the test's own.
 
-``gc.get_objects`` and ``gc.get_referrers`` omit frozen objects, so call ``OLDER_HEAP.thaw`` first.
+``gc.get_objects`` and ``gc.get_referrers`` omit frozen objects, so call them in :func:`whole_heap`.
 """
 
 from __future__ import annotations
@@ -85,3 +85,16 @@ class OlderHeap:
 
 
 OLDER_HEAP = OlderHeap()
+
+
+@contextmanager
+def whole_heap() -> Iterator[None]:
+    """Show the block all objects, also those that a command or the user's code has frozen."""
+    OLDER_HEAP.thaw()
+    was_frozen = gc.get_freeze_count() > 0
+    gc.unfreeze()
+    try:
+        yield
+    finally:
+        if was_frozen:
+            gc.freeze()

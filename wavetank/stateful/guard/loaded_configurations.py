@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
-from wavetank.core.processes.older_heap import OLDER_HEAP
+from wavetank.core.processes.older_heap import whole_heap
 from wavetank.stateful.guard.default_cluster import configuration_modules
 from wavetank.stateful.guard.opened_kubeconfigs import note_server
 from wavetank.stateful.guard.simulated_address import server_url
@@ -31,8 +31,9 @@ def note_configured_clients() -> None:
     """Count the server of each other configuration as opened, since no guard has seen its file."""
     if not (classes := tuple(_loaded())):
         return
-    OLDER_HEAP.thaw()
-    for each in gc.get_referrers(*classes):
+    with whole_heap():
+        referrers = gc.get_referrers(*classes)
+    for each in referrers:
         if type(each) in classes and _has_credentials(each):
             note_server(each.host, "a kubeconfig that was loaded before the tests")
 
