@@ -1,6 +1,7 @@
 """Freezing hides the older objects from one kind of collection, and only during a test."""
 
 import gc
+import sys
 import time
 import weakref
 from unittest.mock import patch
@@ -11,6 +12,7 @@ from tests.support.apart import run_in_fork
 from wavetank.core.interception.built_ins import original_function
 from wavetank.core.processes import older_heap
 from wavetank.core.processes.older_heap import OlderHeap
+from wavetank.stateful.calls.concurrency.finalizers import finalize_older_objects
 from wavetank.stateful.guard import loaded_configurations
 
 pytestmark = pytest.mark.slow
@@ -46,14 +48,43 @@ def check(tmp_path):
 
 def test_a_full_collection_of_other_code_frees_the_older_objects(check):
     def go(heap):
-        older = garbage()
+        held = [Cycle()]
         with heap.frozen():
+            older = weakref.ref(held.pop())
             newer = garbage()
             heap.collect_newer()
             assert older() and not newer()
             gc.collect()
             assert not older()
 
+    check(go)
+
+
+def test_young_garbage_is_finalized_rather_than_frozen(check):
+    def go(heap):
+        young = garbage()
+        with heap.frozen():
+            assert not young()
+
+    check(go)
+
+
+def test_the_error_of_a_delayed_finalizer_reaches_no_later_test(check):
+    class Faulty(Cycle):
+        def __del__(self):
+            calls.append("finalized")
+            raise ValueError
+
+    def go(heap):
+        held = [Faulty()]
+        with heap.frozen():
+            held.clear()
+            heap.collect_newer()
+        sys.unraisablehook = calls.append
+        finalize_older_objects()
+        assert calls == ["finalized"]
+
+    calls = []
     check(go)
 
 

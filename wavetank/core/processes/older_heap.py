@@ -42,6 +42,7 @@ class OlderHeap:
         if self._has_foreign_freeze:
             yield
             return
+        gc.collect(1)  # frozen, young garbage would wait for a full collection, in any later test
         try:
             gc.callbacks.append(self._thaw_for_full_collection)
             gc.freeze()

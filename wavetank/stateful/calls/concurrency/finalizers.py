@@ -8,6 +8,8 @@ from __future__ import annotations
 import gc
 import sys
 import weakref
+from collections.abc import Iterator
+from contextlib import contextmanager
 from types import FrameType
 
 from wavetank.core.interception.patches import Patches
@@ -47,9 +49,11 @@ def silence_late_finalizers(patches_of_test: Patches) -> None:
 
 
 def finalize_older_objects() -> None:
-    """Run the finalizers of the objects that were frozen while a test dropped them."""
-    with Patches() as patches:
-        patches.set(sys, unraisablehook=_LateFinalizerFilter())
+    """Run the finalizers of the objects that were frozen while a test dropped them.
+
+    Their errors are ignored, since pytest would blame them on the next test.
+    """
+    with _ignoring_errors():
         OLDER_HEAP.collect()
 
 
@@ -65,6 +69,14 @@ def finalize_young_objects() -> None:
     That postpones Python's own collection, so it must also free the earlier runs now and then.
     Many new objects, as after an import, then need not be traversed twice either.
     """
+    with _ignoring_errors():
+        new_objects, runs, _ = gc.get_count()
+        gc.collect(1 if runs >= RUNS_PER_COLLECTION or new_objects >= MANY_OBJECTS else 0)
+
+
+@contextmanager
+def _ignoring_errors() -> Iterator[None]:
+    """Drop the errors of the finalizers that run in the block, except for interrupts."""
     outer = sys.unraisablehook
 
     def pass_on_interrupts(ignored: sys.UnraisableHookArgs) -> None:
@@ -73,5 +85,4 @@ def finalize_young_objects() -> None:
 
     with Patches() as patches:
         patches.set(sys, unraisablehook=pass_on_interrupts)
-        new_objects, runs, _ = gc.get_count()
-        gc.collect(1 if runs >= RUNS_PER_COLLECTION or new_objects >= MANY_OBJECTS else 0)
+        yield
