@@ -5,7 +5,8 @@ import subprocess
 
 import pytest
 
-from tests.support.order import RECENT_SECONDS, changed_files, commit_of, in_order_of
+from tests.support.order import RECENT_SECONDS, commit_of, groups_in_order, uncommitted_files
+from tests.support.runner import JOBS, batches_of
 
 pytestmark = pytest.mark.slow
 
@@ -34,22 +35,28 @@ def commit(tmp_path, monkeypatch):
     return make_commit
 
 
-def test_recent_and_uncommitted_changes_come_first(commit, tmp_path):
+def test_recently_changed_files_come_first(commit):
     commit(-60, "test_3.py")
     head = commit(0, "test_größe.py")
+    recent, others = groups_in_order(head, [*OLD_FILES, "test_größe.py"])
+    assert sorted(recent) == ["test_3.py", "test_größe.py"]
+    assert set(others) == set(OLD_FILES) - {"test_3.py"}
+
+
+def test_each_commit_has_an_order_of_its_own_which_later_changes_leave_alone(commit, tmp_path):
+    first = commit(0, "README.md")
+    groups = groups_in_order(first, OLD_FILES)
+    assert groups_in_order(commit(60, "README.md"), OLD_FILES) != groups
+    commit(120, "test_5.py")
     (tmp_path / "test_7.py").write_text("edited")
     (tmp_path / "test_new.py").write_text("untracked")
-    changed = {"test_3.py", "test_größe.py", "test_7.py", "test_new.py"}
-    assert changed_files(head) == changed
-    files = sorted({*OLD_FILES, *changed})
-    order = in_order_of(head, files)
-    assert set(order[:4]) == changed
-    assert sorted(order) == files
+    assert groups_in_order(first, reversed(OLD_FILES)) == groups
+    assert uncommitted_files() == {"test_7.py", "test_new.py"}
 
 
-def test_each_commit_has_an_order_of_its_own_which_it_repeats(commit):
-    first = commit(0, "README.md")
-    order = in_order_of(first, OLD_FILES)
-    second = commit(60, "README.md")
-    assert in_order_of(second, OLD_FILES) != order
-    assert in_order_of(first, reversed(OLD_FILES)) == order
+def test_every_process_begins_with_recent_files():
+    recent = [f"recent_{number}" for number in range(2 * JOBS)]
+    others = [f"other_{number}" for number in range(500)]
+    batches = list(batches_of([recent, others]))
+    assert [file for batch in batches[:JOBS] for file in batch] == recent
+    assert [file for batch in batches[JOBS:] for file in batch] == others

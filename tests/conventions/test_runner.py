@@ -3,15 +3,17 @@
 import os
 import re
 import shutil
+import signal
 import subprocess
 import sys
 from textwrap import dedent
 
 import pytest
 
+from tests.support import runner
 from tests.support.paths import ROOT
 
-pytestmark = pytest.mark.costly
+pytestmark = pytest.mark.slow
 
 MIXED = """
     import pytest
@@ -123,10 +125,32 @@ def test_a_process_that_ends_early_fails_the_run_whatever_its_exit_code(run):
     assert "\n0 passed, 0 failed, 0 skipped\n" in output
 
 
-def test_a_file_that_cannot_be_collected_fails_the_run(run):
-    code, output = run("costly", mixed=MIXED, broken="import nothing_of_that_name")
+def test_a_failed_test_fails_the_run_whatever_the_exit_code(run):
+    hidden = "import atexit, os\ndef test_it():\n atexit.register(os._exit, 0)\n assert False"
+    code, output = run("gate", hidden=hidden)
+    assert code == 1 and "\n0 passed, 1 failed, 0 skipped\n" in output
+
+
+def test_a_process_whose_log_stops_growing_is_killed(tmp_path):
+    log = tmp_path / "log"
+    log.touch()
+    os.utime(log, (0, 0))
+    assert runner.wait_or_kill(subprocess.Popen(["sleep", "600"]), log) == -signal.SIGKILL
+
+
+def test_a_file_that_is_skipped_as_a_whole_is_counted_and_listed(run):
+    absent = "import pytest\npytest.importorskip('nothing_of_that_name')"
+    code, output = run("gate", absent=absent, other="def test_it(): pass")
+    assert code == 0, output
+    assert "nothing_of_that_name" in output and "\n1 passed, 0 failed, 1 skipped\n" in output
+
+
+def test_a_file_that_needs_a_missing_extra_fails_the_run(run, tmp_path):
+    shutil.copy(ROOT / "tests/support/extras.py", tmp_path / "conftest.py")
+    broken = "import sys\nsys.modules['kopf'] = None\nimport kopf"
+    code, output = run("costly", mixed=MIXED, broken=broken)
     assert code == 1
-    assert "The tests cannot be collected" in output and "nothing_of_that_name" in output
+    assert "The tests cannot be collected" in output and "kopf" in output
 
 
 def test_the_changed_selection_leaves_out_the_other_files(run, tmp_path):

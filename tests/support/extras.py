@@ -1,6 +1,6 @@
 """Skips a test that needs a package which only an extra installs.
 
-A tier is run with all extras, so there a missing package stays an error.
+The gate and the costly tests run with all extras, so there a missing package stays an error.
 """
 
 import pytest
@@ -45,7 +45,7 @@ def missing_package(error):
 
 def skip_if_package_is_missing(node, call, report):
     package = report.failed and call.excinfo and missing_package(call.excinfo.value)
-    if package and not node.config.getoption("tier", None):
+    if package and not node.config.getoption("results", None):
         report.outcome = "skipped"
         reason = f"Skipped: needs {package}: pip install -e '.[dev]'"
         report.longrepr = (str(node.path), 1, reason)

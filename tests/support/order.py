@@ -4,7 +4,7 @@ import subprocess
 from hashlib import sha256
 
 RECENT_SECONDS = 6 * 3600
-"""A change is recent if it was committed this long before the deciding commit, or later."""
+"""A change is recent if it was committed at most this long before the deciding commit."""
 
 
 def _git(*arguments):
@@ -17,18 +17,24 @@ def commit_of(revision):
     return _git("rev-parse", "--verify", f"{revision}^{{commit}}").strip()
 
 
-def changed_files(commit):
-    """Return the files that have changed shortly before a commit or since, committed or not."""
+def recent_files(commit):
+    """Return the files that a commit has changed, or another one shortly before it."""
     since = int(_git("log", "--max-count=1", "--format=%ct", commit)) - RECENT_SECONDS
-    before = _git("log", f"--since=@{since}", "--name-only", "--no-renames", "--format=", commit)
-    after = _git("diff", "--name-only", "--no-renames", commit, "--")
+    names = _git("log", f"--since=@{since}", "--name-only", "--no-renames", "--format=", commit)
+    return set(filter(None, names.splitlines()))
+
+
+def uncommitted_files():
+    edited = _git("diff", "--name-only", "--no-renames", "HEAD", "--")
     new = _git("ls-files", "--others", "--exclude-standard")
-    return {*before.splitlines(), *after.splitlines(), *new.splitlines()}
+    return {*edited.splitlines(), *new.splitlines()}
 
 
-def in_order_of(commit, files):
-    """Return the changed files first. A hash shuffles both groups, differently for each commit."""
-    changed = changed_files(commit)
-    return sorted(
-        files, key=lambda file: (file not in changed, sha256(f"{commit} {file}".encode()).digest())
-    )
+def groups_in_order(commit, files):
+    """Return the recently changed files, and the others. Only the commit decides their order."""
+    recent = recent_files(commit)
+    shuffled = sorted(files, key=lambda file: sha256(f"{commit} {file}".encode()).digest())
+    return [
+        [file for file in shuffled if file in recent],
+        [file for file in shuffled if file not in recent],
+    ]

@@ -52,6 +52,10 @@ class ResultLog:
         with self._path.open("a", encoding="utf-8") as log:
             log.writelines(json.dumps([test, *result]) + "\n" for test in tests)
 
+    def pytest_collectreport(self, report):
+        if report.skipped:  # a whole file, which counts as one test
+            self._log([report.nodeid], Result(Outcome.SKIPPED))
+
     def pytest_collection_finish(self, session):
         self._log((item.nodeid for item in session.items), Result(Outcome.UNFINISHED))
 

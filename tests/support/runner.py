@@ -12,15 +12,19 @@ import subprocess
 import sys
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor, as_completed
+from contextlib import suppress
 from itertools import batched
 from math import ceil, inf
 from pathlib import Path
 from tempfile import NamedTemporaryFile
-from time import monotonic
+from time import monotonic, time
 from typing import NamedTuple
 
-from tests.support.order import changed_files, commit_of, in_order_of
+import pytest
+
+from tests.support.order import commit_of, groups_in_order, recent_files, uncommitted_files
 from tests.support.results import Outcome, Result, read_results
+from tests.support.selection import TIME_LIMIT_SECONDS
 
 MARKS = {"gate": "not costly", "costly": "costly", "changed": "costly"}
 """The tests of each selection, as an expression for ``pytest -m``."""
@@ -33,6 +37,9 @@ JOBS = os.process_cpu_count() + 1
 
 VARIABLES = ("CI", "PYTHONHASHSEED", "WAVETANK_COMPAT")
 """The Makefile sets these, and the command that repeats a batch needs them."""
+
+STALL_SECONDS = TIME_LIMIT_SECONDS + 30
+"""A process that logs nothing for this long hangs where no test's time limit applies."""
 
 LONGEST_TESTS = 10
 
@@ -51,23 +58,35 @@ class Session(NamedTuple):
         return shlex.join([*variables, "pytest", *self.arguments])
 
 
+def wait_or_kill(process, log):
+    """Return the exit code of a process, which is killed if its log stops growing."""
+    while (seconds := log.stat().st_mtime + STALL_SECONDS - time()) > 0:
+        with suppress(subprocess.TimeoutExpired):
+            return process.wait(seconds)
+    process.kill()
+    return process.wait()
+
+
 def run_pytest(arguments, deadline=inf):
     # A pipe would stay open for as long as any process that a test has left behind.
     with NamedTemporaryFile() as output, NamedTemporaryFile() as log:
         own_options = ["-q", "-rfEs", f"--results={log.name}", f"--deadline={deadline}"]
-        done = subprocess.run(
-            [sys.executable, "-m", "pytest", *own_options, *arguments],
-            stdin=subprocess.DEVNULL,
-            stdout=output,
-            stderr=output,
-            check=False,
-        )
+        command = [sys.executable, "-m", "pytest", *own_options, *arguments]
+        process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=output, stderr=output)
+        exit_code = wait_or_kill(process, Path(log.name))
         text = Path(output.name).read_text("utf-8", "replace")
-        return Session(arguments, done.returncode, text, read_results(Path(log.name)))
+        return Session(arguments, exit_code, text, read_results(Path(log.name)))
 
 
 def file_of(test):
     return test.partition("::")[0]
+
+
+def batches_of(groups):
+    """Yield the files of each group in batches. Even a small group keeps all processes busy."""
+    largest = ceil(sum(map(len, groups)) / BATCHES)
+    for files in filter(None, groups):
+        yield from batched(files, min(largest, ceil(len(files) / JOBS)), strict=False)
 
 
 class SuiteRun:
@@ -79,8 +98,7 @@ class SuiteRun:
         self._deadline = deadline
         self._failed_sessions = []
 
-    def run(self, files):
-        batches = list(batched(files, ceil(len(files) / BATCHES) or 1, strict=False))
+    def run(self, batches):
         pool = ThreadPoolExecutor(JOBS)
         try:
             futures = {pool.submit(self._run_batch, batch): batch for batch in batches}
@@ -102,7 +120,7 @@ class SuiteRun:
 
     def _record(self, session):
         self._results |= session.results
-        if session.exit_code:
+        if session.exit_code not in (pytest.ExitCode.OK, pytest.ExitCode.NO_TESTS_COLLECTED):
             self._failed_sessions.append(session)
 
     def _tests_with(self, outcome):
@@ -110,7 +128,8 @@ class SuiteRun:
 
     def has_passed(self):
         """Return whether each test that got a turn has ended without a failure."""
-        return not self._failed_sessions and not self._tests_with(Outcome.UNFINISHED)
+        bad_tests = self._tests_with(Outcome.FAILED) + self._tests_with(Outcome.UNFINISHED)
+        return not self._failed_sessions and not bad_tests
 
     def summary(self):
         """Yield the lines that end the run. One batch's output buries another's failures."""
@@ -160,13 +179,14 @@ def main():
         sys.exit(f"The tests cannot be collected:\n{collection.output}")
     tests = list(collection.results)
     if options.selection == "changed":
-        changed = changed_files(commit)
+        changed = recent_files(commit) | uncommitted_files()
         tests = [test for test in tests if file_of(test) in changed]
     files = list(dict.fromkeys(map(file_of, tests)))
+    groups = groups_in_order(commit, files) if commit else [files]
 
     run = SuiteRun(tests, arguments, deadline=start + 60 * options.minutes)
     try:
-        run.run(in_order_of(commit, files) if commit else files)
+        run.run(list(batches_of(groups)))
     finally:
         print(*run.summary(), sep="\n")
         minutes = (monotonic() - start) / 60
