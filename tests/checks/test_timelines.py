@@ -83,7 +83,6 @@ def test_parallel_rollout_waits_if_the_cluster_has_the_feature_gate():
     assert not timeline_findings(result)
 
 
-@pytest.mark.costly
 @pytest.mark.usefixtures("no_requests_or_faults")
 def test_saved_trace_replays(capsys, tmp_path):
     write_files(PARALLEL)

@@ -246,7 +246,6 @@ def test_another_cause_is_not_accepted(check, type_id, old, new, trigger):
     assert triggers_of(type_id, check(new)) == [trigger]
 
 
-@pytest.mark.costly
 @pytest.mark.parametrize("version", ["", "version: 2\n"])
 def test_entry_of_an_earlier_version_accepts_every_trigger(check, version):
     entry = "accept: [{id: liveness-probe-missing, object: Deployment default/web}]"

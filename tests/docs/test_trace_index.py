@@ -11,7 +11,7 @@ from tests.support import shipped_traces as shipped
 from tests.support.paths import ROOT
 
 
-@pytest.mark.costly
+@pytest.mark.slow
 def test_the_index_is_current():
     command = [sys.executable, ROOT / "tools" / "traces_reference.py", "--check"]
     done = subprocess.run(command, capture_output=True, text=True, check=False)

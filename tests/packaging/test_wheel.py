@@ -273,7 +273,6 @@ def test_mypy_accepts_the_readme_and_finds_typos(kind, request, tmp_path) -> Non
     assert done.stdout.count(": error: ") == len(TYPOS), done.stdout
 
 
-@pytest.mark.costly
 def test_installed_wheel_is_usable(site: Path, project: Path) -> None:
     shown = installed_python(site, project, "-m", "wavetank", "--version")
     assert shown.stdout == f"wavetank {__version__}\n"

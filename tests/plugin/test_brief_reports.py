@@ -143,7 +143,6 @@ def test_the_first_failure_of_a_runbook_fits_one_screen(run, tmp_path):
     assert "tank.claim(writes_succeed(" in evidence_with_claim(without_code)[0]
 
 
-@pytest.mark.costly
 def test_json_keeps_the_released_words_of_a_margin(run, tmp_path):
     options = '\n    vary, durations = ["durations"], dict(startup=0, shutdown=0, creation=0)'
     output = run(PASS.replace(", within=900)", f"){options}"), "-q")

@@ -54,7 +54,7 @@ def project(tmp_path):
     return tmp_path
 
 
-@pytest.mark.costly
+@pytest.mark.slow
 def test_fail_replay_fix_and_pass(project, wavetank):
     result = run_pytest_in_fork(project)
     result.assert_outcomes(failed=1)
@@ -86,7 +86,7 @@ def test_fail_replay_fix_and_pass(project, wavetank):
     result.stdout.fnmatch_lines(["*Shop has no invariant or rule 'a_pod_serves'*"])
 
 
-@pytest.mark.costly
+@pytest.mark.slow
 def test_a_trace_follows_a_renamed_test_if_only_one_machine_fits(project):
     run_pytest_in_fork(project, "--tank-fix-seconds=0").assert_outcomes(failed=1)
     old = project / "tests/test_shop.py"
@@ -108,7 +108,7 @@ def test_a_trace_follows_a_renamed_test_if_only_one_machine_fits(project):
     result.stdout.fnmatch_lines(["*one of: Store in tests/test_store.py, Other in *"])
 
 
-@pytest.mark.costly
+@pytest.mark.slow
 def test_replay_takes_the_renamed_file_of_a_test(project, wavetank):
     run_pytest_in_fork(project, "--tank-fix-seconds=0").assert_outcomes(failed=1)
     (trace,) = map(str, (project / "traces").iterdir())
@@ -120,7 +120,7 @@ def test_replay_takes_the_renamed_file_of_a_test(project, wavetank):
     assert done.returncode == 1 and "using Store" in done.stderr
 
 
-@pytest.mark.costly
+@pytest.mark.slow
 def test_a_trace_causes_no_import(project):
     run_pytest_in_fork(project).assert_outcomes(failed=1)
     (trace,) = (project / "traces").iterdir()
@@ -143,7 +143,7 @@ def test_replay_takes_several_files(wavetank):
     assert done.stdout.splitlines()[-1].endswith(f"{len(traces)} violated, 1 unreadable")
 
 
-@pytest.mark.costly
+@pytest.mark.slow
 def test_hunts_take_a_driver_and_restrictions(tmp_path):
     result = run_pytest_in_fork(
         tmp_path,

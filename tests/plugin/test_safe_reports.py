@@ -136,7 +136,6 @@ def run_command(project, *arguments, codes=(0, 1, 3)):
     return done.stdout
 
 
-@pytest.mark.costly
 @pytest.mark.parametrize("options", [("-q",), ("-vv", "--showlocals", "--tb=long")])
 def test_the_outputs_of_pytest_are_safe(project, options):
     (project / "test_import.py").write_text(f"import wavetank.model\nraise OSError({HOSTILE!r})")
@@ -152,7 +151,6 @@ def test_the_outputs_of_pytest_are_safe(project, options):
         assert_no_secret(each.read_text())
 
 
-@pytest.mark.costly
 def test_the_outputs_about_a_trace_are_safe(project):
     run_pytest_in_fork(project, "-k", "test_assertion or test_fix", "--tank-fix-seconds=3600")
     (fixed,) = map(str, project.glob("traces/*test_fix*"))
@@ -172,7 +170,6 @@ def test_the_outputs_about_a_trace_are_safe(project):
     assert_no_secret(page)
 
 
-@pytest.mark.costly
 @pytest.mark.parametrize("form", ["text", "json", "sarif", "junit", "markdown"])
 def test_the_output_of_check_is_safe(project, form):
     path = f"bad/{HOSTILE_NAME}.yaml"
@@ -240,7 +237,6 @@ def test_a_chart_is_fixed_without_the_values_of_its_secrets(project, monkeypatch
     assert_no_secret(trace.read_text())
 
 
-@pytest.mark.costly
 def test_a_project_without_wavetank_keeps_its_reports(tmp_path):
     (tmp_path / "test_a.py").write_text("def test_a():\n    raise OSError('##' + '[a]')")
     command = [sys.executable, "-m", "pytest"]

@@ -113,7 +113,6 @@ def test_only_the_assumptions_of_the_test_are_tried(replay_with):
     assert replay_with(WITH_HOOK, machine).returncode == 0
 
 
-@pytest.mark.costly
 def test_a_trace_of_an_earlier_format_is_judged_alike(replay_with):
     done = replay_with(WITH_HOOK, version=11)
     assert done.returncode == 1

@@ -145,7 +145,6 @@ def test_a_caught_assertion_is_marked_where_it_failed(opened):
     assert notes_in_lane(tab, "client 2") == ["its check fails"]
 
 
-@pytest.mark.costly
 def test_a_trace_of_format_16_has_its_cut_off_too(opened):
     trace = saved_failure(lead_twice, Kube)
     calls = tuple(evolve(each, affected=(), waiting=()) for each in trace.machine.calls)

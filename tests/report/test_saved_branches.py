@@ -17,7 +17,7 @@ from wavetank.report.page_data import build_page_data
 from wavetank.report.viewer.session import InteractiveSession, empty_trace
 from wavetank.stateful import procedure
 
-pytestmark = pytest.mark.costly
+pytestmark = pytest.mark.slow
 
 DRAIN = "node_drain_completes"
 """The trace of F5 ends in a livelock of this. From its initial state, the cluster converges."""
@@ -51,6 +51,7 @@ def unconverged(tmp_path):
     return saved_branch(shipped_trace("kube-F5-"), tmp_path / "traces", step_back)
 
 
+@pytest.mark.costly
 def test_its_page_says_what_the_viewer_has_said(tab, tmp_path, wavetank):
     trace = shipped_trace("kube-F5-")
     with viewer_server(trace, tmp_path) as server:
@@ -67,6 +68,7 @@ def test_its_page_says_what_the_viewer_has_said(tab, tmp_path, wavetank):
     assert "It must hold in the end" in tab.inner_text("#headline")
 
 
+@pytest.mark.costly
 def test_no_command_says_that_it_holds(unconverged, wavetank):
     for options in ((), ("--rebase",), ("--format", "json")):
         done = wavetank("replay", str(unconverged), *options)
@@ -80,6 +82,7 @@ def test_no_command_says_that_it_holds(unconverged, wavetank):
     assert json.loads(exported.stdout)["#meta"]["status"] == "undecided"
 
 
+@pytest.mark.costly
 def test_as_a_test_it_fails_and_a_converged_branch_passes(unconverged, tmp_path):
     saved_branch(shipped_trace("kube-F5-"), tmp_path / "traces", converge_from_start)
     result = run_pytest_in_fork(tmp_path, "traces")
@@ -87,6 +90,7 @@ def test_as_a_test_it_fails_and_a_converged_branch_passes(unconverged, tmp_path)
     result.stdout.fnmatch_lines([f"{unconverged.name} is undecided: {UNCHECKED}"])
 
 
+@pytest.mark.costly
 def test_a_branch_of_a_branch_keeps_its_invariant(unconverged, tmp_path):
     shorter = saved_branch(read_trace(unconverged), tmp_path, step_back)
     assert unchecked_names(shorter) == [DRAIN]
@@ -95,12 +99,14 @@ def test_a_branch_of_a_branch_keeps_its_invariant(unconverged, tmp_path):
     assert replay(read_trace(converged)).outcome == "holds"
 
 
+@pytest.mark.costly
 def test_a_converged_branch_is_replayed_with_its_invariant_until_a_step_is_removed(tmp_path):
     converged = read_trace(saved_branch(shipped_trace("kube-F5-"), tmp_path, converge_from_start))
     assert replay(converged).why == f"{DRAIN} holds now"
     assert unchecked_names(saved_branch(converged, tmp_path, lambda each: each.back(2))) == [DRAIN]
 
 
+@pytest.mark.costly
 def test_converging_decides_no_invariant_that_is_waived(tmp_path, monkeypatch):
     monkeypatch.setattr(Checker, "waived", lambda *_: frozenset([DRAIN]))
     path = saved_branch(shipped_trace("kube-F5-"), tmp_path, converge_from_start)
@@ -124,6 +130,7 @@ class CheckedWriter(Writer):
         assert not self.value("key")
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("machine", "check"), [(Writer, "write"), (CheckedWriter, "key_is_absent")]
 )
@@ -135,6 +142,7 @@ def test_converging_decides_no_check_of_a_machine(tmp_path, machine, check):
         assert replay(read_trace(each)).outcome == "undecided"
 
 
+@pytest.mark.costly
 def test_the_same_steps_with_other_checks_get_another_file(tmp_path):
     trace = brief_counterexample(Writer)
     of_model = saved_branch(empty_trace(trace.model, trace.config), tmp_path, lambda _: None)

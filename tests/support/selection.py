@@ -15,11 +15,17 @@ from tests.support.shipped_traces import TRACES, shipped_traces
 SLOW_MODULE = re.compile(r"^pytestmark = \[?pytest\.mark\.(slow|costly)\b", re.MULTILINE)
 
 ALWAYS_IN_THE_GATE = re.compile(
-    r"^tests/compat/|/test_action_summaries\.py"  # stored data
-    r"|readme|/test_examples_together\.py"
-    r"|^traces/|/test_shipped_traces\.py|/test_galleries\.py"
-    r"|secret|password"
-    r"|/guard/|/test_real_clusters\.py|/test_around_tests\.py",
+    # stored data
+    r"^tests/compat/|/test_action_summaries\.py|/traces/test_corrections\.py|checkpoint"
+    r"|format_\d|release_\d|earlier_(format|version|release)"
+    # the README
+    r"|readme|/test_examples_together\.py|installed_wheel"
+    # saved traces
+    r"|^traces/|/test_(shipped_traces|galleries|trace_index)\.py|(saved|regression)_trace"
+    # Secrets
+    r"|secret|password|/test_safe_reports\.py"
+    # the guard of real clusters
+    r"|/guard/|_is_guarded|/test_(real_clusters|around_tests|older_heap)\.py",
     re.IGNORECASE,
 )
 """Matches the ids of the tests that must not be marked ``costly``."""
@@ -75,13 +81,11 @@ def is_private_trace(path):
 
 
 def mark_costly_tests_as_slow(items):
-    for item in items:
-        if item.get_closest_marker("costly"):
-            if ALWAYS_IN_THE_GATE.search(item.nodeid):
-                raise pytest.UsageError(
-                    f"{item.nodeid} must stay in the gate: mark it slow instead"
-                )
-            item.add_marker(pytest.mark.slow)
+    costly = [item for item in items if item.get_closest_marker("costly")]
+    if kept := [item.nodeid for item in costly if ALWAYS_IN_THE_GATE.search(item.nodeid)]:
+        raise pytest.UsageError(*(f"{test} must stay in the gate: mark it slow" for test in kept))
+    for item in costly:
+        item.add_marker(pytest.mark.slow)
 
 
 def has_default_time_limits(config):

@@ -105,7 +105,7 @@ def test_every_defect_fits_the_model(defect: Defect) -> None:
         assert lookup_invariant(model_named("full"), name).component == "kube"
 
 
-@pytest.mark.costly
+@pytest.mark.slow
 @pytest.mark.parametrize("path", shipped_traces(), ids=lambda p: p.stem)
 def test_saved_trace_violates_an_invariant_listed_by_its_defect(path: Path) -> None:
     trace = read_trace(path)

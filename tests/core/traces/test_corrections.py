@@ -29,7 +29,6 @@ def trace():
     return evolve(saved, actions=actions, digests=(), made_by={"wavetank": "0.6.0"})
 
 
-@pytest.mark.costly
 def test_an_impossible_step_is_skipped_and_named(trace, wavetank, tmp_path):
     done = wavetank("replay", str(save_trace(trace, tmp_path)), "--verbose")
     assert done.returncode == 1
@@ -45,7 +44,6 @@ def test_a_view_goes_on_after_a_skipped_step(format, trace, wavetank, tmp_path):
     assert f"{trace.invariant} is violated" in done.stdout
 
 
-@pytest.mark.costly
 def test_missing_work_is_added_and_a_rebase_saves_it(trace):
     short = evolve(trace, actions=trace.actions[:-1])
     result = replay(short)
@@ -54,7 +52,6 @@ def test_missing_work_is_added_and_a_rebase_saves_it(trace):
     assert (rebased.outcome, rebased.is_extended, rebased.skipped) == ("same", False, ())
 
 
-@pytest.mark.costly
 def test_only_an_earlier_release_has_a_corrected_violation(trace):
     corrected = evolve(trace, defect=None, read_inputs=None)
     result = replay(corrected)
@@ -68,7 +65,6 @@ def test_a_changed_invariant_is_not_taken_for_a_correction(trace):
     assert replay(evolve(trace, defect=None, made_by=made_by, read_inputs=None)).outcome == "holds"
 
 
-@pytest.mark.costly
 def test_pytest_skips_a_corrected_trace_with_a_warning(trace, tmp_path):
     save_trace(evolve(trace, defect=None), tmp_path / "traces")
     result = run_pytest_in_fork(tmp_path, "traces")
@@ -76,7 +72,6 @@ def test_pytest_skips_a_corrected_trace_with_a_warning(trace, tmp_path):
     result.stdout.fnmatch_lines(["*TraceDrift*a correction of the model*0.6.0*"])
 
 
-@pytest.mark.costly
 def test_an_upgrade_that_now_spares_the_hosts_is_not_credited_to_the_user(wavetank, tmp_path):
     (path,) = SEVENTH.unpack(tmp_path, "upgrade_trace").glob("*.json")
     done = wavetank("replay", path.name, "--with", "test_c.py")
@@ -108,7 +103,6 @@ def test_an_unchanged_machine_that_passes_has_been_corrected(replay_resize):
     assert "wavetank 0.7.0 replays it exactly" in result["why"]
 
 
-@pytest.mark.costly
 @pytest.mark.parametrize(
     "file, old, new", [("saved_machines.py", "<= 4", "<= 9"), ("web.yaml", "web:v1", "web:v0")]
 )

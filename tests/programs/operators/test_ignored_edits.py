@@ -229,7 +229,7 @@ def test_a_correct_operator_passes_and_the_pass_lists_unchecked_fields(tmp_path)
     assert_documented("\n".join(result.coverage.lines()))
 
 
-@pytest.mark.costly
+@pytest.mark.slow
 def test_a_plan_that_release_0_3_0_stored_is_read(ignores_everything):
     plan = find_scenario(ignores_everything, "spec.port")
     trace = ignores_everything.judged(plan, ()).cluster.trace(UP_TO_DATE_INVARIANT)

@@ -420,7 +420,7 @@ def test_two_faults(tank_simulation):
 """
 
 
-@pytest.mark.costly
+@pytest.mark.slow
 def test_the_report_and_the_saved_trace_have_the_parts(tmp_path, monkeypatch, no_digests):
     monkeypatch.setattr(FullMachine, "check_model", False)
     (tmp_path / "app.yaml").write_text(yaml.safe_dump_all([workload("web", 1), service("web")]))

@@ -103,7 +103,7 @@ def test_unnamed_flags_have_distinct_fingerprints() -> None:
     assert Fingerprinter()(bits(0)) != Fingerprinter()(bits(4))
 
 
-@pytest.mark.costly
+@pytest.mark.slow
 def test_shortest_path_survives_a_checkpoint_and_other_workers(tmp_path: Path) -> None:
     assert not explore(
         OPENS, limits=SearchLimits(places=300), means=SearchOptions(checkpoint=tmp_path)
@@ -114,7 +114,7 @@ def test_shortest_path_survives_a_checkpoint_and_other_workers(tmp_path: Path) -
     assert len(explored.trace.actions) == 4 + 3 + 3
 
 
-@pytest.mark.costly
+@pytest.mark.slow
 @pytest.mark.parametrize("ending", [signal.SIGINT, signal.SIGKILL])
 def test_stopped_search_resumes(ending: int, tmp_path: Path) -> None:
     def end(now: SearchResult) -> None:
@@ -148,7 +148,7 @@ def test_a_search_that_loses_a_worker_is_not_complete() -> None:
     )
 
 
-@pytest.mark.costly
+@pytest.mark.slow
 def test_mismatched_or_corrupt_checkpoint_is_rejected(tmp_path: Path) -> None:
     means = SearchOptions(checkpoint=tmp_path)
     search_counts(limits=SearchLimits(2), means=means)

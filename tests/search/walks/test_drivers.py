@@ -111,7 +111,7 @@ def test_shrinking_removes_unneeded_servers_nodes_and_objects() -> None:
     assert (run.config.nodes, [obj.kind for obj in run.config.objects]) == ((), ["Deployment"])
 
 
-@pytest.mark.costly
+@pytest.mark.slow
 def test_findings_are_grouped_and_the_next_hunt_begins_with_them(tmp_path: Path) -> None:
     order = HuntRequest.of(
         defect="R25",

@@ -184,7 +184,6 @@ def library_with_an_assertion(tmp_path, monkeypatch):
     monkeypatch.setitem(sys.modules, library.__name__, library)
 
 
-@pytest.mark.costly
 @pytest.mark.filterwarnings("error")
 @pytest.mark.usefixtures("library_with_an_assertion")
 def test_the_finalizers_of_an_ended_client_send_nothing(reserved):
@@ -344,7 +343,6 @@ def test_a_client_cannot_use_an_earlier_connection_or_catch_the_refusal(mock):
         once(go)
 
 
-@pytest.mark.costly
 def test_a_procedure_is_guarded_with_and_without_a_simulated_server(mock, reserved):
     with pytest.raises(BadInput, match="the procedure connects to"):
         once(lambda self: get(mock))

@@ -13,7 +13,7 @@ from wavetank.report.terminal import format_counterexample
 from wavetank.search.timelines.visits import SearchStage
 from wavetank.stateful import atomic, procedure, within_seconds
 
-pytestmark = pytest.mark.costly
+pytestmark = pytest.mark.slow
 
 
 @pytest.fixture
@@ -58,6 +58,7 @@ def test_a_saved_trace_repeats_the_injection(shop):
         load_trace(json.dumps(data), "trace.json", to_view=True)
 
 
+@pytest.mark.costly
 def test_the_claim_holds_only_if_the_place_is_still_there(shop):
     trace = counterexample(shop)
     shop.fewest = 2
@@ -70,6 +71,7 @@ def test_the_claim_holds_only_if_the_place_is_still_there(shop):
     assert "shrink no longer has the injection point in " in briefly([result.why])[0]
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("method", "edit"),
     [
@@ -83,6 +85,7 @@ def test_a_procedure_that_is_still_unsafe_fails_at_another_place(shop, method, e
     assert shop.replay_trace(trace).outcome == "same"
 
 
+@pytest.mark.costly
 def test_a_fault_between_rules_is_tried_inside_them(shop, monkeypatch):
     """At first, the procedure leaves one replica. After the edit, it has one only in its wait."""
     play_again(monkeypatch, SearchStage.PAIRS)

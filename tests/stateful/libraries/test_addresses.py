@@ -23,7 +23,6 @@ from wavetank.stateful.pass_warnings import NothingTested, WeakPassWarning
 pytestmark = pytest.mark.slow
 
 
-@pytest.mark.costly
 def test_nothing_listens_on_the_port_and_nothing_else_can():
     urls = []
     summary_of(lambda self: (urls.append(self.etcd_url), self.put("a", "1")), Etcd)
@@ -35,7 +34,6 @@ def test_nothing_listens_on_the_port_and_nothing_else_can():
         other.bind((url.hostname, url.port))
 
 
-@pytest.mark.costly
 def test_the_default_kubeconfig_is_the_tests_only_while_it_runs(monkeypatch):
     def read(self):
         assert os.environ["KUBECONFIG"] == self.kubeconfig
@@ -169,7 +167,6 @@ def test_what_is_not_simulated_is_refused_by_name(base, body, feature):
         summary_of(body, base)
 
 
-@pytest.mark.costly
 def test_a_request_outside_a_procedure_is_refused():
     class InRule(Kube):
         @rule()

@@ -68,7 +68,7 @@ def test_a_spread_that_honours_taints_ignores_a_cordoned_node(tank_simulation, a
     assert cluster.converge()
 
 
-@pytest.mark.costly
+@pytest.mark.slow
 def test_a_trace_saved_without_the_taint_controller_replays(app, monkeypatch):
     def machine():
         class Drained(app(deployment(replicas=1, pod=SPREAD))):

@@ -26,7 +26,6 @@ RETRY_STEPS = {
 """The step at which the Job controller retries, which needs a second of back-off before it."""
 
 
-@pytest.mark.costly
 @pytest.mark.parametrize("path", ALARMS, ids=lambda path: path.stem)
 def test_regression_trace_holds(path: Path) -> None:
     trace = read_trace(path)
