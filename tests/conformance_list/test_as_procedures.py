@@ -45,6 +45,7 @@ def stop(manifests, **options):
     raise Started({"manifests": manifests, **options})
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("entry", sorted(ENTRIES))
 def test_an_entry_agrees_as_a_procedure(entry, tmp_path):
     with pytest.raises(Started) as started:

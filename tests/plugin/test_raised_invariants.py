@@ -107,6 +107,7 @@ def test_simulation(tank_simulation):
     assert short_errors_in(run(tmp_path, AFTER_A_STEP, tests)) == {"test_simulation"}
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     "invariant",
     [
