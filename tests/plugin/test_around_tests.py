@@ -228,7 +228,7 @@ def test_what_outlives_a_test_stays_refused_during_an_ordinary_one(cluster, sess
 
 
 OLDER_OBJECTS = """
-from wavetank.core.processes import older_heap
+from wavetank.core import older_heap
 from wavetank.stateful import RunbookMachine, across_runs, procedure
 
 gc.disable()

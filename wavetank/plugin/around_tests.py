@@ -234,7 +234,7 @@ class GuardAroundTests:
 @contextmanager
 def _freezing_older_objects() -> Iterator[None]:
     """Spare the collections of a test, and of its fixtures, the objects from before the block."""
-    from wavetank.core.processes.older_heap import OLDER_HEAP
+    from wavetank.core.older_heap import OLDER_HEAP
 
     with OLDER_HEAP.frozen():
         yield
@@ -246,7 +246,7 @@ def _freezing_older_objects() -> Iterator[None]:
 
 def _free_older_objects() -> None:
     """Run the finalizers that a frozen heap has delayed, before the guard pauses for other code."""
-    from wavetank.core.processes.older_heap import OLDER_HEAP
+    from wavetank.core.older_heap import OLDER_HEAP
 
     if OLDER_HEAP.was_skipped:
         from wavetank.stateful.calls.concurrency.finalizers import finalize_older_objects

@@ -25,7 +25,7 @@ from types import CodeType, FunctionType, ModuleType
 from wavetank.core.conditions.compile_cache import CompiledModule, load_instrumented_module
 from wavetank.core.conditions.goals import SIZE_OUTCOMES, CoverageGoal, goals_of
 from wavetank.core.conditions.runtime import GoalHitLog, probe_globals
-from wavetank.core.processes.older_heap import whole_heap
+from wavetank.core.older_heap import whole_heap
 
 _COMPONENT_PACKAGES = "controllers scheduler kubelet machines client cluster apiserver"
 _API_HELPER_MODULES = (

@@ -14,7 +14,7 @@ from functools import cache
 from types import BuiltinFunctionType, ModuleType
 from typing import Any
 
-from wavetank.core.processes.older_heap import whole_heap
+from wavetank.core.older_heap import whole_heap
 
 _WORD = ctypes.sizeof(ctypes.c_void_p)
 

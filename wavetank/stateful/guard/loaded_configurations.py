@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
-from wavetank.core.processes.older_heap import whole_heap
+from wavetank.core.older_heap import whole_heap
 from wavetank.stateful.guard.default_cluster import configuration_modules
 from wavetank.stateful.guard.opened_kubeconfigs import note_server
 from wavetank.stateful.guard.simulated_address import server_url

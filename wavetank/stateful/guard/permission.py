@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from typing import override
 
-from wavetank.core.processes.older_heap import OLDER_HEAP
+from wavetank.core.older_heap import OLDER_HEAP
 from wavetank.stateful.calls.concurrency.finalizers import finalize_older_objects
 from wavetank.stateful.guard.default_cluster import as_users_default
 from wavetank.stateful.guard.guard import running_rule

@@ -14,7 +14,7 @@ from types import FrameType
 
 from wavetank.core.interception.patches import Patches
 from wavetank.core.modules.frames import outer_frames
-from wavetank.core.processes.older_heap import OLDER_HEAP
+from wavetank.core.older_heap import OLDER_HEAP
 from wavetank.stateful.calls.unwinding import Unwind
 from wavetank.stateful.runtime.callers import NotSimulated
 

@@ -9,9 +9,9 @@ from unittest.mock import patch
 import pytest
 
 from tests.support.apart import run_in_fork
+from wavetank.core import older_heap
 from wavetank.core.interception.built_ins import original_function
-from wavetank.core.processes import older_heap
-from wavetank.core.processes.older_heap import OlderHeap
+from wavetank.core.older_heap import OlderHeap
 from wavetank.stateful.calls.concurrency.finalizers import finalize_older_objects
 from wavetank.stateful.guard import loaded_configurations
 
