@@ -8,6 +8,7 @@ own.
 
 import os
 import sys
+from itertools import count
 from random import Random
 
 import pytest
@@ -31,4 +32,5 @@ def pytest_runtest_setup():
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_call():
     if scenarios := sys.modules.get("wavetank.stateful.searches.scenarios"):
-        scenarios.Random = lambda seed: Random(0 if seed is None else seed)
+        seeds = count()
+        scenarios.Random = lambda seed: Random(next(seeds) if seed is None else seed)
