@@ -58,9 +58,11 @@ def with_long_timeout(command: str) -> str:
 
 
 def environment_of(project: Path) -> dict[str, str]:
+    # A copy of the source comes first, but may lack the plugin that fixes the seeds.
+    sources = [project, ROOT] if (project / "wavetank").is_dir() else [ROOT]
     return {
         "PATH": os.pathsep.join((str(Path(sys.executable).parent), os.environ["PATH"])),
-        "PYTHONPATH": str(project if (project / "wavetank").is_dir() else ROOT),
+        "PYTHONPATH": os.pathsep.join(map(str, sources)),
         "PYTHONUNBUFFERED": "1",
         "PYTHONUTF8": "1",
         "HOME": str(project.parent),
