@@ -26,6 +26,8 @@ from wavetank.core.runs.run import Run
 from wavetank.core.variants.control_plane import with_control_plane
 from wavetank.invariants.checker import Checker
 from wavetank.plugin.simulations import SimulationFactory
+lazy from tests.real_control_plane.suite import FILES, recordings_of
+lazy from tools.real_control_plane.replay import simulate
 
 MINUTES = 60
 
@@ -49,7 +51,6 @@ def seconds_per_minute(name, config, is_checked):
 
 
 def cpu_and_real_seconds(scenario, recording):
-    from tools.real_control_plane.replay import simulate
 
     test = SimpleNamespace(nodeid=recording.scenario, name=recording.scenario, stash={})
     with TemporaryDirectory() as folder, SimulationFactory(test) as new_cluster:
@@ -69,7 +70,6 @@ def print_speed(name, cpu, real):
 
 
 def compare_with_recordings(groups):
-    from tests.real_control_plane.suite import FILES, recordings_of
 
     times = []
     for group in groups or FILES:

@@ -227,7 +227,7 @@ def _changed_keys_from_history[K, V](
     return None
 
 
-_ABSENT = object()
+_ABSENT = sentinel("_ABSENT")
 _new: Any = dict.__new__
 _writable: Any = _Table
 _dict_delitem: Any = dict.__delitem__

@@ -21,6 +21,7 @@ from functools import cached_property
 from pathlib import Path
 
 from wavetank.model.api.schema import openapi
+lazy from wavetank.model.api.kind_table import KIND_TABLE
 
 TARGET = Path(__file__).parents[1] / "wavetank/http_api/protobuf_numbers.py"
 PACKAGES = {
@@ -205,7 +206,6 @@ def main() -> None:
         sys.exit("usage: python tools/protobuf_tables.py KUBE-APISERVER")
     programs = (Program(Path(sys.argv[1])), Program(Path(path)))  # the later one wins
     available = {name: (each, type) for each in programs for name, type in structs(each).items()}
-    from wavetank.model.api.kind_table import KIND_TABLE
 
     served = (
         (version, row.kind) for row in KIND_TABLE for version in (row.api_version, *row.served)

@@ -57,7 +57,7 @@ from wavetank.model.identity_cache import IdentityKey
 from wavetank.model.semantic_types import Moment
 
 _MEDIA_TYPES = {"merge": MERGE_PATCH, "strategic": STRATEGIC_MERGE_PATCH, "json": JSON_PATCH}
-_MISSING = object()
+_MISSING = sentinel("_MISSING")
 
 
 def handle_patch(

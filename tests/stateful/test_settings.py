@@ -64,7 +64,9 @@ def test_a_chosen_deadline_applies(give):
 
 def test_a_chosen_deadline_applies_although_it_equals_the_default(monkeypatch):
     started = []
-    monkeypatch.setattr("wavetank.stateful.runner.run_machine_test", lambda *e: started.append(e))
+    monkeypatch.setattr(
+        "wavetank.stateful.unittest_case.run_machine_test", lambda *e: started.append(e)
+    )
 
     class Idle(RaftMachine):
         pass

@@ -22,6 +22,10 @@ import pytest
 from wavetank.plugin import private_api
 from wavetank.plugin.item_kinds import CLUSTER_FIXTURES, uses_wavetank
 from wavetank.plugin.tank_fixture import is_searched
+lazy from wavetank.core.older_heap import OLDER_HEAP
+lazy from wavetank.stateful.calls.concurrency.finalizers import finalize_older_objects
+lazy from wavetank.stateful.guard.permission import resuming
+lazy from wavetank.stateful.guard.process_guard import guard_process
 
 if TYPE_CHECKING:
     from wavetank.stateful.guard.permission import Permission
@@ -100,8 +104,6 @@ class GuardAroundTests:
                 self._wrap_finalizers(session, kept=())  # an interrupt leaves some
 
     def _guard(self) -> ProcessGuard:
-        from wavetank.stateful.guard.process_guard import guard_process
-
         if self._has_guard and (guard := _installed_guard()):
             return guard
         self._has_guard = True
@@ -223,8 +225,6 @@ class GuardAroundTests:
         self, fixture: pytest.FixtureDef[Any], node: object, permissions: list[Permission]
     ) -> Iterator[None]:
         __tracebackhide__ = True
-        from wavetank.stateful.guard.permission import resuming
-
         users = (each for each in self._tests_in.get(node, ()) if fixture in self._fixtures[each])
         owner = next((f"a fixture of {each.nodeid}" for each in users), "")
         with self._running(owner), resuming(permissions):
@@ -234,23 +234,15 @@ class GuardAroundTests:
 @contextmanager
 def _freezing_older_objects() -> Iterator[None]:
     """Spare the collections of a test, and of its fixtures, the objects from before the block."""
-    from wavetank.core.older_heap import OLDER_HEAP
-
     with OLDER_HEAP.frozen():
         yield
     if OLDER_HEAP.has_grown():
-        from wavetank.stateful.calls.concurrency.finalizers import finalize_older_objects
-
         finalize_older_objects()
 
 
 def _free_older_objects() -> None:
     """Run the finalizers that a frozen heap has delayed, before the guard pauses for other code."""
-    from wavetank.core.older_heap import OLDER_HEAP
-
     if OLDER_HEAP.was_skipped:
-        from wavetank.stateful.calls.concurrency.finalizers import finalize_older_objects
-
         finalize_older_objects()
 
 

@@ -10,6 +10,8 @@ from typing import Any
 import pytest
 
 from wavetank.plugin.tank_fixture import is_searched
+lazy from wavetank.core.modules.lazy_imports import imported_value
+lazy from wavetank.invariants.visibility import with_nested_code
 
 CLUSTER_FIXTURES = ("tank_simulation", "tank_cluster")
 """The fixtures that a test may also request by name, while it runs."""
@@ -51,10 +53,7 @@ def _names_machine(item: Any) -> bool:
     function = unwrap(getattr(item, "function", None) or len)
     if base is None or not isfunction(function):
         return False
-    from wavetank.core.modules.lazy_imports import imported_value
-    from wavetank.invariants.visibility import with_nested_code
-
-    names = {name for code in with_nested_code(function.__code__) for name in code.co_names}
+    names = {*code.co_names for code in with_nested_code(function.__code__)}
     named = [function.__globals__.get(each, sys.modules.get(each)) for each in names]
     named = list(map(imported_value, named))
     modules = [vars(each) for each in named if type(each) is ModuleType]

@@ -10,6 +10,7 @@ import pytest
 
 from wavetank.plugin.item_kinds import uses_wavetank
 from wavetank.plugin.report_passwords import hiding_in_logs
+lazy from wavetank.plugin.served_secrets import hide_written_values
 
 if TYPE_CHECKING:
     from wavetank.programs.serve.cluster import Cluster
@@ -46,8 +47,6 @@ class PresentTest:
     def register_served_values(self) -> None:
         """Keep what the clients of its ``tank_cluster`` have written so far out of all output."""
         if self._served_cluster is not None:
-            from wavetank.plugin.served_secrets import hide_written_values
-
             hide_written_values(self._served_cluster)
 
     def _begin(self) -> None:

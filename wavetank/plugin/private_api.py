@@ -33,7 +33,7 @@ def unknown_settings(config: pytest.Config) -> list[str]:
 def has_applicable_xfail_mark(item: pytest.Item) -> bool:
     """Return whether a test has one whose condition is true. pytest reports an invalid one."""
     with suppress(ImportError, pytest.fail.Exception):
-        from _pytest.skipping import evaluate_xfail_marks
+        from _pytest.skipping import evaluate_xfail_marks  # noqa: PLC0415
 
         return evaluate_xfail_marks(item) is not None
     return False

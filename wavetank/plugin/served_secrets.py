@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 from wavetank.core.secrets.secret_texts import register_passwords
 from wavetank.model.api.json_text import parse_json_object
 from wavetank.stateful.options.secret_values import hide_secret_values
+lazy from wavetank.programs.serve.cluster import config_of
 
 if TYPE_CHECKING:
     from wavetank.programs.serve.cluster import Cluster
@@ -14,8 +15,6 @@ if TYPE_CHECKING:
 
 def hide_written_values(cluster: Cluster) -> None:
     """Register the values of Secrets and the literal passwords in the requests so far."""
-    from wavetank.programs.serve.cluster import config_of
-
     secrets: list[Any] = []
     others: list[Any] = []
     writes = {("/secrets" in each.path, each.body): None for each in cluster.requests if each.body}

@@ -36,8 +36,8 @@ MAX_STEP_PARTS = 10
 evaluated every time, because cache hits would be rare.
 """
 
-NOT_MEMOIZED: Any = object()
-MEMO_MISS: Any = object()
+NOT_MEMOIZED: Any = sentinel("NOT_MEMOIZED")
+MEMO_MISS: Any = sentinel("MEMO_MISS")
 
 
 class MemoTreeNode(NamedTuple):

@@ -14,6 +14,8 @@ from contextlib import contextmanager
 from types import FrameType
 from typing import Any, NoReturn, override
 
+lazy import pytest
+
 from wavetank.core.interception.patches import Patches
 from wavetank.core.interception.thread_state import real_thread_id
 from wavetank.core.output.safe_text import escape_output
@@ -142,8 +144,6 @@ class ProcessGuard(Guard):
         __tracebackhide__ = True
         if self._is_ordinary:  # the exception would leave a task, and end the ordinary test
             raise error
-        import pytest  # a command may not need it otherwise
-
         pytest.fail(str(error), pytrace=False)
 
     @override

@@ -72,7 +72,7 @@ def read_if_kubeconfig(file: str | Path) -> bytes:
 
 def files_in_home(home: Path) -> list[Path]:
     """Return the files in which people keep their kubeconfigs."""
-    return [file for pattern in _FILES_IN_HOME for file in sorted(home.glob(pattern))]
+    return [*sorted(home.glob(pattern)) for pattern in _FILES_IN_HOME]
 
 
 def home_of(environment: Mapping[str, str]) -> Path:

@@ -17,7 +17,7 @@ from wavetank.stateful.module_state.referents import Referents
 
 type Contents = dict[Any, Any] | tuple[Any, ...]
 
-ABSENT = object()
+ABSENT = sentinel("ABSENT")
 """The value of a key that some contents lack."""
 
 _RESERVED_NAMES = (

@@ -12,7 +12,7 @@ from collections.abc import Mapping
 from types import BuiltinFunctionType, GetSetDescriptorType, MemberDescriptorType, MethodType
 from typing import Any
 
-_ABSENT = object()
+_ABSENT = sentinel("_ABSENT")
 
 _IMMUTABLE_TYPE_FLAG = 1 << 8
 

@@ -5,14 +5,14 @@ from pathlib import Path
 import pytest
 
 from tests.support.real_programs import require_program
-from wavetank.programs.processes import isolation
+from wavetank.cli import operator_process
 
 
 @pytest.fixture(autouse=True)
 def keep_the_network(monkeypatch):
     """Without privileges, a hunt in this process would take the network from all later tests."""
     if os.geteuid():
-        monkeypatch.setattr(isolation, "prepare_isolation", lambda: False)
+        monkeypatch.setattr(operator_process, "prepare_isolation", lambda: False)
 
 
 @pytest.fixture(scope="session")

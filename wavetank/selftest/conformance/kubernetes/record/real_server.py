@@ -33,6 +33,7 @@ from wavetank.model.apiserver.range_allocator import SERVICE_CIDRS
 from wavetank.programs.etcd import server as etcd
 from wavetank.programs.processes.launcher import Process, free_ports, run_program
 from wavetank.selftest.conformance.kubernetes.recording import parse_admission_plugins
+lazy from wavetank.selftest.conformance.kubernetes.record.etcd_proxy import EtcdProxy
 
 TIMEOUT_SECONDS = 120
 
@@ -145,12 +146,11 @@ def run_api_server(
 
 def _start_etcd_proxy(etcd_address: str) -> closing[Any]:
     try:
-        from wavetank.selftest.conformance.kubernetes.record.etcd_proxy import EtcdProxy
+        return closing(EtcdProxy(etcd_address))
     except ImportError:
         raise BadInput(
             "these cases need gRPC, which is not installed: pip install grpcio"
         ) from None
-    return closing(EtcdProxy(etcd_address))
 
 
 def prepare_server(server: RealApiServer, folder: str, etcd_address: str) -> list[str]:
