@@ -238,7 +238,7 @@ def _may_assert(invariant: Callable[..., Any], arguments: tuple[Any, ...]) -> bo
 
 
 def _is_standard_tool(value: Any, module: str) -> bool:
-    """Return whether it is a part of Python, such as ``Counter``, that calls no check by itself."""
+    """Return whether the value is a part of Python, such as ``Counter``, that calls no check."""
     is_definition = ismodule(value) or isclass(value) or isbuiltin(value)
     packages = sys.stdlib_module_names - {"unittest", "importlib", "sys"}
     return is_definition and module.partition(".")[0] in packages

@@ -105,7 +105,7 @@ class _WatchedTime:
 
 
 class _WatchedInt(_WatchedTime, int):
-    """Notices its conversion to a float, as in ``math.sqrt(clock)``."""
+    """A watched integer that notices its conversion to a float, as in ``math.sqrt(clock)``."""
 
 
 class _WatchedFloat(_WatchedTime, float):
@@ -122,7 +122,7 @@ class _WatchedFloat(_WatchedTime, float):
 
 
 def _is_running(number: Any) -> bool:
-    """A time that a condition has kept from an earlier evaluation stands still."""
+    """Return whether the number follows the clock. One from an earlier evaluation does not."""
     return isinstance(number, _WatchedTime) and not number.watch.is_over
 
 

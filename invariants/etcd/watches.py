@@ -169,7 +169,7 @@ def etcd_watch_events_are_unique(nothing: None, seen: Watched, had: WatchHistory
 
 
 def _has_repeated_event(events: tuple[Event, ...]) -> bool:
-    """A transaction puts a key at most once. Open-ended deletes may precede and follow that put."""
+    # A transaction puts a key at most once. Open-ended deletes may precede and follow that put.
     for key in {event.key for event in events}:
         kinds = [event.kind for event in events if event.key == key]
         if kinds.count("put") > 1 or any(one == other for one, other in pairwise(kinds)):

@@ -111,7 +111,7 @@ class Affinity(ApiStruct):
 
     @property
     def keeps_apart(self) -> bool:
-        """Whether it has a required or preferred pod anti-affinity term."""
+        """Whether there is a required or preferred pod anti-affinity term."""
         return self.pod_anti_affinity not in (None, PodAffinity())
 
     @property

@@ -11,10 +11,10 @@ from hashlib import sha256
 _UUID_LENGTH = 36
 
 _NAME_CHARACTERS = "bcdfghjklmnpqrstvwxz2456789"
-"""Those of ``String`` in apimachinery/pkg/util/rand."""
+"""The alphabet of ``String`` in apimachinery/pkg/util/rand."""
 
 _NAME_STRIDE = 8_868_151
-"""It shares no factor with the number of suffixes, so no suffix recurs before all are used."""
+"""The step between suffixes. It is coprime to their number, so none recurs before all are used."""
 
 
 def numbered_uuid(number: int) -> str:

@@ -99,7 +99,7 @@ def validate_external_write(
 
 
 def _validate_owner_versions(old: Any, new: Any) -> Iterator[Cause]:
-    """Models ``validateOwnerReference`` (k8s.io/apimachinery/pkg/api/validation/objectmeta.go).
+    """Validate each owner's API version (``validateOwnerReference`` in apimachinery).
 
     An update may keep an owner that was built in Python without a version.
     """

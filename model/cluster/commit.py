@@ -95,7 +95,7 @@ def _sync_machine_capacity(plane: ControlPlane, node: Node, *, is_new: bool) -> 
 
 
 def _is_for_service(request: Request | HttpRequest) -> bool:
-    """Return whether it is a simulated process's request for a Service."""
+    """Return whether the request is for a Service, and comes from a simulated process."""
     return isinstance(request, Request) and request_target(request)[0] == "Service"
 
 

@@ -58,7 +58,7 @@ def all_hosts(plane: ControlPlane) -> tuple[Host, ...]:
 
 
 def member_host_names(plane: ControlPlane) -> list[str]:
-    """Return those of :func:`all_hosts` that are meant to run a member of etcd."""
+    """Return the names of the hosts in :func:`all_hosts` that are meant to run an etcd member."""
     topology = topology_of(plane)
     joined = (e for e in infrastructure_of(plane).joined if topology.is_stacked or not e.server)
     return [each.name for each in (*topology.member_hosts, *joined)]

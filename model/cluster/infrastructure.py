@@ -69,7 +69,7 @@ class Restarts:
 
     @property
     def is_pending(self) -> bool:
-        """Whether it has stopped, and does not work again yet."""
+        """Whether the static pod has stopped, and does not work again yet."""
         return (self.exited_at, self.exits_at, self.killed_at) != (None, None, None)
 
 

@@ -45,8 +45,8 @@ from wavetank.model.semantic_types import Moment
 _SERVER_SET_METADATA = ("uid", "creationTimestamp", "generation", "managedFields")
 
 PRECONDITION_FIELDS = ("resourceVersion", "uid")
-"""With these, the patch from a stale copy is refused. A creation ignores them (``Helper.Create`` in
-cli-runtime/pkg/resource/helper.go).
+"""The fields that make a patch from a stale copy fail. A creation ignores them (``Helper.Create``
+in cli-runtime/pkg/resource/helper.go).
 """
 
 _UNTYPED_FIELD = openapi.FieldSchema("any")

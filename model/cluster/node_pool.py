@@ -338,7 +338,7 @@ def _may_have_operations(plane: ControlPlane) -> bool:
 
 
 def _stage_choices(plane: ControlPlane) -> tuple[Sequence[str], Sequence[str]]:
-    """A node that is booting comes after those that have joined, where it will be then."""
+    """Return the nodes and the stages to choose from. Booting nodes are last, as once joined."""
     booting = (each.node for each in plane.node_operations if each.stages[0] == REGISTER)
     has_all = _has_automatic_operations(plane)
     stages = (each for each in _STAGE_SENTENCES if has_all or each not in AUTOMATIC_STAGES)

@@ -165,7 +165,7 @@ def open_log(plane: ControlPlane, pod: Pod, options: LogOptions) -> LogStream | 
 
 
 def _validated_container(pod: Pod, name: str) -> str:
-    """Models ``validateContainer`` (pkg/registry/core/pod/strategy.go)."""
+    """Return the container to read, as ``validateContainer`` (registry/core/pod/strategy.go)."""
     names = [each.name for each in (*pod.spec.init_containers, *pod.spec.containers)]
     if name in names:
         return name
@@ -254,7 +254,7 @@ def read_log(plane: ControlPlane, stream: LogStream) -> tuple[list[bytes], LogSt
 
 
 def _encoded_line(at: int, index: int, text: str, options: LogOptions) -> bytes:
-    """Lines of one second differ in their microseconds, so a client can distinguish them."""
+    # Lines of one second differ in their microseconds, so a client can distinguish them.
     stamp = f"{format_time(at).removesuffix('Z')}.{index:06}000Z " if options.timestamps else ""
     return f"{stamp}{text}\n".encode(errors="replace")
 

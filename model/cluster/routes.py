@@ -134,7 +134,7 @@ def server_in_turn(plane: ControlPlane, process: ProcessName, servers: list[str]
 
 
 def _takes_turn(plane: ControlPlane, process: ProcessName) -> bool:
-    """The processes that lie between the kubelets of successive workers take no turn."""
+    # The processes that lie between the kubelets of successive workers take no turn.
     return not process.startswith(KUBE_PROXY_PREFIX) and _local_server(plane, process) is None
 
 

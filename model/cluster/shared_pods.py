@@ -23,7 +23,7 @@ from wavetank.model.semantic_types import Uid
 
 
 def shared_pods(plane: ControlPlane, view: View) -> FrozenMap[Uid, SharedPod]:
-    """Return those among the pods in the view of the autoscaler controller."""
+    """Return the shared pods, by UID, in the view of the autoscaler controller."""
     answers = pod_answers(plane.config, plane.store.keys)
     key = IdentityKey(view.cache(HorizontalPodAutoscaler)), IdentityKey(view.cache(Pod))
     found: FrozenMap[Uid, SharedPod] | None = answers.get(key)

@@ -30,7 +30,7 @@ class WorkerStatus:
 
     @property
     def is_ready(self) -> bool:
-        """Whether its kubelet runs and reaches the API server, and its Node is Ready."""
+        """Whether the node's kubelet runs and reaches the API server, and its Node is Ready."""
         return not self.why_not_ready
 
 

@@ -109,7 +109,7 @@ def sync_revision_history(
 
 
 def _is_listed_by(owner: RevisionOwner, revision: ControllerRevision) -> bool:
-    """A StatefulSet lists its revisions by selector (``ListRevisions``), so it releases none."""
+    # A StatefulSet lists its revisions by selector (``ListRevisions``), so it releases none.
     is_selected = matches(owner.spec.selector, revision.metadata.labels)
     return is_selected or not isinstance(owner, StatefulSet)
 

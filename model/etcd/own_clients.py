@@ -166,4 +166,4 @@ OWN_CLIENT_RULES: tuple[Rule[EtcdState], ...] = (
     ),
     Rule(CancelOwnWatch, _cancel_watch, lambda state: ((),) * 2, allowed=_has_own_clients),
 )
-"""Their domains are empty, so no driver draws them."""
+"""The rules for the user's own etcd clients. Their domains are empty, so no driver draws them."""

@@ -90,7 +90,7 @@ def admit_new_pod(view: View, pod: Pod) -> Program[Effect, Any, str | None]:
 
 
 def _is_critical(machine: Machine, pod: Pod) -> bool:
-    """A kubelet preempts other pods for a critical one (pkg/kubelet/preemption)."""
+    """Return whether a kubelet preempts other pods for this one (pkg/kubelet/preemption)."""
     is_static = any(key_of(each) == key_of(pod) for each in machine.static)
     return is_static or pod.spec.priority >= SYSTEM_CRITICAL_PRIORITY
 

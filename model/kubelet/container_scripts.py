@@ -27,7 +27,7 @@ def probe_command(probe: Mapping[str, Any]) -> tuple[str, ...]:
 
 
 def depends_on_sigterm(spec: PodSpec, container: Container) -> bool:
-    """Return whether it is a server with its own PID 1, and no preStop hook that may stop it."""
+    """Return whether the container is a server with its own PID 1, and no hook may stop it."""
     is_shared = spec.rest.get("shareProcessNamespace") or spec.rest.get("hostPID")
     is_server = container.restart_policy == "Always" or (
         spec.restart_policy == "Always" and container not in spec.init_containers

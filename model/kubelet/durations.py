@@ -116,7 +116,7 @@ def only_probes_take_time(machine: Machine, pod: Pod) -> bool:
 
 
 def _has_probe_delay(container: Container, phase: str) -> bool:
-    """Return whether its probes keep it unready for a while, even if it listens at once."""
+    """Return whether probes keep the container unready for a while, even if it listens at once."""
     if phase != EARLY_PHASE and startup_probe(container):
         return True
     probes = filter(None, (startup_probe(container), container.readiness_probe))

@@ -203,7 +203,7 @@ def lost_exit_status(script: Script) -> tuple[str, str] | None:
 
 
 def _finds_itself(command: Command) -> bool:
-    """Return whether it ends with ``ps aux | grep NAME``, which lists that ``grep`` too."""
+    """Return whether a command ends with ``ps aux | grep NAME``, which lists that ``grep`` too."""
     if command.kind == ";" and command.parts:
         return _finds_itself(command.parts[-1])
     text = " | ".join(" ".join(_arguments_of(each)) for each in command.parts)

@@ -122,7 +122,7 @@ def fixes_for(finding: ManifestFinding, workload: Workload, targets: Workloads) 
 
 
 def _has_price(change: Change, targets: Workloads) -> bool:
-    """Return whether it can leave a pod Pending, or make a single pod's note a warning."""
+    """Return whether the change can leave a pod Pending, or make a single pod's note a warning."""
     proposal = targets.proposal(change)
     if change.remedy is remedies.MORE_REPLICAS:
         return proposal.is_guess

@@ -176,19 +176,19 @@ class ManifestFinding:
         return (f"verified: checked again after {edits}, and the finding is gone",)
 
     def is_a(self, *kinds: FindingType) -> bool:
-        """Return whether it is of one of these types."""
+        """Return whether the finding is of one of these types."""
         type_id = self.type.id
         return any(type_id == each.id for each in kinds)
 
     @property
     def identity(self) -> tuple[str, str, str]:
-        """Its type's id, its object and its subject, which no unrelated change affects."""
+        """The finding's type id, object and subject, which no unrelated change affects."""
         object_name = self.about or next(iter(self.mentions), "")
         return self.type.id, object_name, self.subject or self.missing
 
     @property
     def all_triggers(self) -> list[str]:
-        """Its triggers in order, or else its subject, which may be ""."""
+        """The finding's triggers in order, or else its subject, which may be ""."""
         return sorted(self.triggers) or [self.identity[2]]
 
     @property

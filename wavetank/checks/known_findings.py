@@ -31,7 +31,7 @@ class KnownFindings:
 
     @classmethod
     def of(cls, gate: str, acceptances: Iterable[Acceptance]) -> KnownFindings:
-        """Return those of the acceptances that are for this kind of hunt."""
+        """Return the acceptances that are for this kind of hunt."""
         return cls(gate, tuple(each for each in acceptances if each.gate == gate))
 
     def acceptance_of(self, finding_id: str) -> Acceptance | None:

@@ -33,7 +33,7 @@ def print_impact_search(harm: DeviationImpact) -> None:
 
 
 def impact_search_to_json(harm: DeviationImpact) -> dict[str, Any]:
-    """Return the same as JSON data."""
+    """Return what the search from a failed reference check found, as JSON data."""
     return {
         "counterexample": harm.trace and counterexample_to_json(harm.trace),
         "saved": harm.path and str(harm.path),

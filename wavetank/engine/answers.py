@@ -108,7 +108,7 @@ class Counterexample:
 
     @cached_property
     def explanation(self) -> Explanation:
-        """Its causes, as a failed ``requests_succeed`` has them."""
+        """The causes of the outage, as a failed ``requests_succeed`` has them."""
         target = f"service/{self.service.partition(' ')[2]}"
         first, *_ = self.run.state.failing_requests(target, allow_partial=self.is_total)
         return explain_failing_request(History.of_run(self.run), first, self.is_total)
@@ -149,12 +149,12 @@ class Answer:
     assumed: tuple[str, ...] = ()
 
     def with_outage(self, condition: Condition, seconds: float) -> Answer:
-        """Return it with an outage in ``seconds_by_condition``, unless that has a longer one."""
+        """Return the answer with an outage under a condition, unless it has a longer one."""
         longest = max(seconds, self.seconds_by_condition.get(condition, 0))
         return evolve(self, seconds_by_condition={**self.seconds_by_condition, condition: longest})
 
     def with_conditions(self, change: Callable[[Condition], Condition]) -> Answer:
-        """Return it with each condition changed."""
+        """Return the answer with each condition changed."""
         answer = evolve(self, seconds_by_condition={})
         for condition, seconds in self.seconds_by_condition.items():
             answer = answer.with_outage(change(condition), seconds)
@@ -181,7 +181,7 @@ class Answer:
 
     @property
     def likelihood(self) -> Likelihood | None:
-        """That of its likeliest outage, or None if it has none."""
+        """The likelihood of the answer's likeliest outage, or None if it has no outage."""
         return next((condition.likelihood for condition, _ in self.outages), None)
 
     def is_likelier_than(self, old: Answer) -> bool:
@@ -201,7 +201,7 @@ class Answer:
         return self.down_seconds == inf, is_down, self.drops_requests
 
     def is_worse_than(self, old: Answer) -> bool:
-        """Return whether it has an outage, failed requests or a blocked operation that is new."""
+        """Return whether the answer has a new outage, failed request or blocked operation."""
         is_blocked = bool(self.unfinished and not old.unfinished)
         return not old.undecided and (self.harm > old.harm or is_blocked)
 

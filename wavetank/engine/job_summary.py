@@ -40,7 +40,7 @@ def add_job_runs(
 
 
 def _add_retries(scope: SearchScope, main: Collection[TimelineCoverage]) -> None:
-    """Retries count as sampled even if none is left, because most corners have none."""
+    # Retries count as sampled even if none is left, because most corners have none.
     played = sum(each.played[SearchStage.RETRIES] for each in main)
     attempts = max(1, *(each.most_attempts for each in main))
     if played:

@@ -177,7 +177,7 @@ class LimitSearch:
         return None
 
     def _with_late_proxy(self, run: Timeline) -> Timeline:
-        """An endpoint change that arrives in the second in which a sleep ends is a race."""
+        """Make kube-proxy act last: an endpoint change in the second a sleep ends is a race."""
         plane = control_plane_of(self._client.setups.under(run.assumptions).start.state)
         proxy = next((each for each in plane.names if each.startswith(KUBE_PROXY_PREFIX)), "")
         return evolve(run, order=StepOrder(last=proxy))
@@ -192,7 +192,7 @@ class LimitSearch:
         return None
 
     def _passes(self, run: Timeline, key: str, seconds: int) -> bool:
-        """A run that cannot be played confirms no limit."""
+        """Return whether the run passes with this duration, or is unplayable and shows nothing."""
         assumptions = with_seconds(run.assumptions, key, seconds)
         assumptions = evolve(assumptions, exact_startup=key.partition(" ")[2])
         play = partial(play_timeline, timeline=run)

@@ -131,7 +131,7 @@ class QuestionClient:
         return self._part.search_placements().gaps if self._depends_on_placement else ()
 
     def _assumptions(self, space: AssumptionSpace) -> Iterator[Assumptions]:
-        """Yield those of a test's corners and placements that can make the answer worse."""
+        """Yield the corners and placements of a test that can make the answer worse."""
         question = self._question
         placements = self._part.find_placements() if self._depends_on_placement else []
         timings = space.timings() or [LUCKIEST]

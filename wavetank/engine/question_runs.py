@@ -155,7 +155,7 @@ class Outage:
 
     @property
     def is_total(self) -> bool:
-        """Whether it has lasted longer than the proxies take to learn of a pod that answers."""
+        """Whether the outage has outlasted the time that proxies take to learn of a ready pod."""
         return self.seconds > DEFAULT_ENDPOINT_LAG
 
     def record(self, run: Run[ControlPlane], is_down: bool, now: float) -> None:

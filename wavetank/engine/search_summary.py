@@ -184,7 +184,7 @@ def _describe_corners(space: AssumptionSpace, done: int, total: int) -> str:
 
 
 def _describe_placements(space: AssumptionSpace, count: int) -> str:
-    """The placements are not combined with the corners: each has one set of durations."""
+    # The placements are not combined with the corners: each has one set of durations.
     origin = "packed"
     if space.worst.moves:
         origin += f", or as left by up to {MAX_OPERATIONS} rollouts and drains"

@@ -51,11 +51,11 @@ class Document:
         return [Document(each, self.place) for each in items if isinstance(each.value, dict)]
 
     def moved_to(self, place: SourceLocation, like: LocatedValue | None = None) -> Document:
-        """Return it at another location, with the lines that its fields have in ``like``."""
+        """Return the document at another location, with the lines of its fields in ``like``."""
         return Document(copy_line_numbers(self.item.plain(), like, place.line), place)
 
     def with_metadata(self, name: str, value: Any) -> Document:
-        """Return it with a field of its metadata set, or removed if the value is empty."""
+        """Return the document with a field of its metadata set, or removed for an empty value."""
         if (metadata := self.item.at("metadata", dict)) is None:
             return self
         fields = dict(metadata.value)
@@ -65,7 +65,7 @@ class Document:
         return Document(LocatedValue(item, self.item.line), self.place)
 
     def in_namespace(self, namespace: str) -> Document:
-        """Return it in this namespace, unless it names one or is cluster-scoped."""
+        """Return the document in this namespace, unless it names one or is cluster-scoped."""
         is_placed = not namespace or not self.namespace or self.get("metadata.namespace")
         return self if is_placed else self.with_metadata("namespace", namespace)
 
@@ -90,12 +90,12 @@ class Document:
 
     @property
     def name(self) -> str:
-        """Its name, or the prefix of the name that is generated."""
+        """The object's name, or the prefix of the name that is generated."""
         return str(self.get("metadata.name") or self.get("metadata.generateName"))
 
     @property
     def namespace(self) -> str:
-        """Its namespace, or "" for a built-in kind that has none."""
+        """The object's namespace, or "" for a built-in kind that has none."""
         if self.is_built_in and not KINDS[self.kind].namespaced:
             return ""
         return self.get("metadata.namespace") or current_namespace()
@@ -113,7 +113,7 @@ class Document:
 
     @cached_property
     def text(self) -> str:
-        """Its content as JSON, without comments, layout or the order of keys."""
+        """The object as JSON, without comments, layout or the order of keys."""
         return json.dumps(self.item.plain(), sort_keys=True, default=str)
 
 

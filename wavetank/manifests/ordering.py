@@ -20,7 +20,7 @@ _RANK_BY_KIND = {kind: rank for rank, kind in enumerate(PREREQUISITE_KINDS)}
 
 
 def _sort_key(obj: Any) -> tuple[int, str, str, str]:
-    """Objects with ``generateName`` have no name yet, and are distinguished by their content."""
+    # Objects with ``generateName`` have no name yet, and are distinguished by their content.
     meta = obj.metadata
     return (
         _RANK_BY_KIND.get(obj.kind, len(_RANK_BY_KIND)),

@@ -91,7 +91,7 @@ class ReleaseIndex:
         return self.are_separate(first, second) and any(map(self.is_undeployed, (first, second)))
 
     def is_undeployed(self, obj: Any) -> bool:
-        """Return whether it is from a chart or kustomization that nothing in the input deploys.
+        """Return whether the object is from a chart or kustomization that no input deploys.
 
         Its cluster is then unknown, and so is the namespace for which ``default`` stands.
         """
@@ -103,11 +103,11 @@ class ReleaseIndex:
         return self.of(obj).startswith(("Kustomization ", "HelmRelease ", "Application"))
 
     def is_chart(self, obj: Any) -> bool:
-        """Return whether it is from a chart that is written for any cluster."""
+        """Return whether the object is from a chart that is written for any cluster."""
         return self.of(obj).startswith(("chart ", "Helm release "))
 
     def is_floating(self, obj: Any) -> bool:
-        """Return whether it is in ``default``, for which whoever applies it may choose another."""
+        """Return whether the object is in ``default``, which whoever applies it may override."""
         return _kind_and_key(obj)[1].startswith("default/") and not self.is_deployed(obj)
 
     def are_together(self, first: Any, second: Any) -> bool:
@@ -146,7 +146,7 @@ def _kind_and_key(obj: Any) -> _KindAndKey:
 
 
 def _chart_of(place: SourceLocation) -> str:
-    """Subcharts belong to the chart that their template's path starts with."""
+    """Return the chart that a template's path starts with, which owns its subcharts too."""
     return place.template.partition("/")[0]
 
 

@@ -140,17 +140,17 @@ class UnreadInput:
         return next(named, "object" if self.is_invalid else "release")
 
     def with_fix(self, fix: str | RepairOrExclude) -> UnreadInput:
-        """Return it with another ``fix``, and the ``advice`` that agrees with that."""
+        """Return the unread input with another ``fix``, and the ``advice`` that agrees with it."""
         return evolve(self, fix=str(fix), advice=None if isinstance(fix, str) else fix)
 
     def describe(self) -> str:
-        """Return its location, its title unless that repeats the file, and the reason."""
+        """Return the input's location, its title unless that repeats the file, and the reason."""
         if self.title.endswith(f" {self.place.file}"):
             return f"{self.place.file}: {self.reason}"
         return f"{self.place.file}:{self.place.line}: {self.title}: {self.reason}"
 
     def may_supply(self, kind: str, namespace: str, name: str = "") -> bool:
-        """Return whether it may contain such an object. Cluster-scoped ones have no namespace."""
+        """Return whether the input may have such an object, with "" for no namespace."""
         if self.newer_field or (self.namespace and namespace and self.namespace != namespace):
             return False
         if self.kinds:

@@ -60,7 +60,7 @@ def shipped_runs(start: Run[Any]) -> Iterator[tuple[tuple[Action, ...], bool]]:
 
 
 def _could_be_drawn(run: Run[Any], action: Action) -> bool:
-    """A guard may accept a member or a key that this configuration does not have."""
+    # A guard may accept a member or a key that this configuration does not have.
     has_rule = run.model.rule_of(action) is not None
     return has_rule and describe_unknown_value(run.model, run.state, action) is None
 

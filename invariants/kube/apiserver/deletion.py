@@ -89,7 +89,7 @@ def finalizers_block_object_removal(
 
 
 def _is_emptied_definition(cluster: ControlPlane, obj: Any) -> bool:
-    """Return whether it is a CustomResourceDefinition that has no resources left.
+    """Return whether the object is a CustomResourceDefinition that has no resources left.
 
     The API server then removes its own finalizer (``crd_finalizer.go`` in apiextensions-apiserver).
     The model does that while it handles the DELETE.

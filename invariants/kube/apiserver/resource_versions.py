@@ -93,7 +93,7 @@ Versions = FrozenMap[str, Revision]
 
 
 def _initial_versions(plane: ControlPlane) -> Versions:
-    """The resourceVersion of each object at the start, by kind and key."""
+    """Return the resourceVersion of each object at the start, by kind and key."""
     entries = plane.store.keys.values()
     return FrozenMap({f"{kv.value.kind} {key_of(kv.value)}": kv.mod_revision for kv in entries})
 

@@ -34,7 +34,7 @@ RunningPods = FrozenMap[str, tuple[str, str]]
 
 
 def _initially_running_pods(plane: ControlPlane) -> RunningPods:
-    """The pods that run at the start, and whose objects still exist."""
+    """Return the pods that run at the start, and whose objects still exist."""
     return FrozenMap(
         {
             each.key: (node, each.uid)

@@ -54,7 +54,7 @@ def history_limit_of(cron: CronJob, type: str) -> int:
 
 
 def _may_reject_jobs(plane: ControlPlane, cron: CronJob) -> bool:
-    """Return whether its Jobs are invalid, or its namespace is terminating or limits Jobs."""
+    """Return whether the CronJob's Jobs are invalid, or its namespace may refuse them."""
     if "." in cron.metadata.name and cron.spec.job_template.spec.completion_mode == "Indexed":
         return True  # the name is a part of each pod's hostname
     namespace = cron.metadata.namespace

@@ -166,7 +166,7 @@ def kubelet_kills_running_pod_only_after_grace_period(
     within=rounds_to_converge,
 )
 def deleted_pods_finish_terminating(plane: ControlPlane) -> Iterator[str]:
-    """After its grace period, a deleted pod on a live node is removed.
+    """A deleted pod on a live node is removed after its grace period.
 
     If a finalizer keeps it, it gets a terminal phase, unless it is a mirror pod.
     """

@@ -37,10 +37,10 @@ def kubelet_removes_pod_only_after_containers_stop(
 
 
 def _completes_forced_deletion(seen: ApiEvent) -> bool:
-    """A forced deletion first stores a grace period of 0, and then removes the object.
+    """Return whether a status update has removed an object that is being deleted by force.
 
-    Any update between those two writes removes it instead (``ShouldDeleteDuringUpdate`` in
-    k8s.io/apiserver, ``registry/generic/registry/store.go``).
+    A forced deletion first stores a grace period of 0, and then removes the object. Any update in
+    between removes it instead (``ShouldDeleteDuringUpdate`` in k8s.io/apiserver's ``store.go``).
     """
     is_forced = seen.before.metadata.deletion_grace_period_seconds == 0
     return is_forced and isinstance(seen.request, UpdateStatus)

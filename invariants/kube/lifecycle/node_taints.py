@@ -126,7 +126,7 @@ def cordon_taint_converges(plane: ControlPlane) -> Iterator[str]:
 
 
 def _absent_nodes(plane: ControlPlane, names: Iterable[str]) -> frozenset[str]:
-    """Return those of the nodes that are neither stored nor known to their kubelet."""
+    """Return the named nodes that are neither stored nor known to their kubelet."""
     return frozenset(
         name
         for name in names

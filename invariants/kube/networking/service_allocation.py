@@ -46,7 +46,7 @@ AllocationOwners = FrozenMap[str, str]
 
 
 def _initial_allocations(plane: ControlPlane) -> AllocationOwners:
-    """The Service that holds each cluster IP and node port at the start."""
+    """Return the Service that holds each cluster IP and node port at the start."""
     services = plane.stored_objects(Service.kind)
     return FrozenMap(
         {value: key_of(each) for each in services for value in allocated_ips_and_ports(each)}

@@ -233,10 +233,10 @@ def _job_stall_causes(plane: ControlPlane, name: str, event: WatchEvent) -> Stal
 def _surge_pod_stall_causes(
     plane: ControlPlane, name: str, event: WatchEvent | None
 ) -> StallCauseChanges:
-    """A surge pod waits for minReadySeconds without a timer of its own (D20).
+    """Yield whether a surge pod now waits for minReadySeconds without a timer of its own (D20).
 
     Another pod's earlier timer, or the retry of a failed request (``event`` is None), has displaced
-    it. Or there never was one, because the pod was already ready when it was listed.
+    the timer. Or there never was one, because the pod was already ready when it was listed.
     """
     if event is not None and event.kind not in ("DaemonSet", "Pod"):
         return

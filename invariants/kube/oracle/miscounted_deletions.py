@@ -77,7 +77,7 @@ def _after_deletion_event(
 
 
 def _writes_other_pod(request: object, pod: Pod) -> bool:
-    """A sync expects all its deletions before its first request, which may be a creation."""
+    # A sync expects all its deletions before its first request, which may be a creation.
     if isinstance(request, Delete):
         return request.kind == Pod.kind and request.uid != pod.metadata.uid
     return isinstance(request, Create) and request.obj.kind == Pod.kind

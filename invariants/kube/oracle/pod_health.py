@@ -168,7 +168,7 @@ def _passes_probes(config: KubeConfig, spec: PodSpec, obj: Any) -> bool:
 
 
 def _shortest_fits(durations: tuple[Durations, ...], container: Container) -> tuple[Durations, ...]:
-    """A start-up that is shortened to fit the probes counts as the shortest that it can become."""
+    """Return the durations, with each start-up that is fitted to the probes at its shortest."""
     return tuple(
         evolve(each, startup=min(each.startup, each.known_startups.get(container.name, 1)))
         if each.fits_probes

@@ -105,7 +105,7 @@ def _abstract_replica_counts(deployment: Deployment, sets: list[ReplicaSet]) -> 
 
 
 def _annotates(deployment: Deployment, sync: SyncRecord) -> bool:
-    """The controller writes a Deployment's revision through the status subresource."""
+    # The controller writes a Deployment's revision through the status subresource.
     written = (each.obj for each in sync.requests if isinstance(each, Update | UpdateStatus))
     annotations = (each.metadata.annotations for each in written if each.kind == Deployment.kind)
     return any(each != deployment.metadata.annotations for each in annotations)

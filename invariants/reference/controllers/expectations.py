@@ -110,7 +110,7 @@ def _awaits_pod_events(plane: ControlPlane, name: ProcessName, stored_uids: Set[
 def controller_expectations_eventually_clear(
     plane: ControlPlane, missed: MissedPods, relisted: ExcusedSubjects = False
 ) -> Iterator[str]:
-    """Once its cache is current, a controller expects no creation or deletion that has happened."""
+    """A controller whose cache is current expects no creation or deletion that has happened."""
     uids = {pod.metadata.uid for pod in plane.objects(Pod.kind)}
     for name in CONTROLLERS_WITH_EXPECTATIONS:
         process = plane.processes.get(ProcessName(name))

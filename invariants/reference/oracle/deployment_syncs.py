@@ -75,7 +75,7 @@ class DeploymentSync:
 
     @property
     def is_scaling(self) -> bool:
-        """Whether it is paused, or a ReplicaSet with pods was sized for another replica count."""
+        """Whether the Deployment is paused, or an active ReplicaSet was sized for another count."""
         spec = self.owner.spec
         return spec.paused or any(
             annotated_number(rs, DESIRED_REPLICAS_ANNOTATION) not in (None, spec.replicas)

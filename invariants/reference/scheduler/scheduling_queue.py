@@ -138,7 +138,7 @@ def scheduler_pops_highest_priority_pod(
 def scheduler_cycle_assumes_or_requeues_pod(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ReconcileBegan, ...]
 ) -> Iterator[str]:
-    """After its scheduling cycle, a pod is either assumed or queued for another attempt.
+    """A pod leaves its scheduling cycle either assumed or queued for another attempt.
 
     It is marked unschedulable only if it fits on no node, given the cached, assumed and nominated
     pods. Only its backoff or its own preemption postpones the cycle.

@@ -95,7 +95,7 @@ class ChangeScope:
         return "the change touches no manifest"
 
     def as_json(self) -> dict[str, Any]:
-        """Return it as JSON data."""
+        """Return the scope as JSON data."""
 
         def encode(item: str | UnreadInput | ManifestFinding) -> Any:
             if isinstance(item, ManifestFinding):

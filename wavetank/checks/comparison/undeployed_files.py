@@ -41,7 +41,7 @@ def _has_changes_under(revision: BaseRevision, *paths: str) -> bool:
 def is_leftover_overlay(
     unread: UnreadInput, pair: EnvironmentPair, new: Repository, revision: BaseRevision
 ) -> bool:
-    """Return whether it is an undeployed overlay of an application that the change deletes.
+    """Return whether the input is an undeployed overlay of an application that is being deleted.
 
     Only where Flux or Argo CD deploys other directories is an overlay known to be undeployed.
     """

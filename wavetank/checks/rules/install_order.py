@@ -285,7 +285,7 @@ def precedes_in_install(manifests: Manifests, first: Any, second: Any) -> bool:
 
 
 def _is_run_by_helm(manifests: Manifests, obj: Any) -> bool:
-    """Return whether it is a Helm hook that Flux installs, or that has no sign of Argo CD."""
+    """Return whether the object is a Helm hook that Flux installs, or has no sign of Argo CD."""
     release = release_index_of(manifests).of(obj)
     is_argo = release.startswith("Application") or ARGO_WAVE in annotations_of(obj)
     return _is_helm_hook(obj) and (release.startswith("HelmRelease ") or not is_argo)

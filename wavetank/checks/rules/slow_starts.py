@@ -104,7 +104,7 @@ def _report_measured_start(
     container: Container,
     observed: ObservedStartup,
 ) -> ManifestFinding:
-    """It is an error unless the container may have been quicker than the dump can show."""
+    """Report a start that outlasts its probe: an error, unless the dump is too imprecise."""
     name = "startup" if startup_probe(container) else "liveness"
     (limit,) = startup_limits(container)
     seconds = observed.measured[container.name]

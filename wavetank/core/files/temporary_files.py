@@ -39,7 +39,7 @@ def _save(path: Path, text: str | bytes, mode: int, *, is_new: bool) -> None:
 
 
 def _move_to_free_name(temporary: Path, path: Path) -> None:
-    """A move replaces its target, so an empty file first reserves the name."""
+    """Move a file to a path that must be free. A move replaces, so first reserve the name."""
     with sigterm_as_interrupt(), uninterrupted():
         path.touch(exist_ok=False)
         try:

@@ -51,7 +51,7 @@ class DeterministicEventLoop(asyncio.SelectorEventLoop):
             super().call_exception_handler(context)
 
     def __del__(self) -> None:
-        """A process that has ended had no need to close its loop."""
+        # A process that has ended had no need to close its loop.
         if self._is_abandoned and not self.is_running():
             self.close()
         super().__del__()
@@ -120,7 +120,7 @@ class _SimulatedLoops:
             self._release(loop)
 
     def _time(self, real: Any, loop: Any) -> Any:
-        """The loop's own reads take no step, so that equal delays end together."""
+        """Return the simulated time. The loop's own reads take no step, so equal delays tie."""
         if not self._adopt(loop):
             return real(loop)
         caller = sys._getframe(2)

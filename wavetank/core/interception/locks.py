@@ -63,7 +63,7 @@ class Locks:
         self._holds: WeakKeyDictionary[Any, _Hold] = WeakKeyDictionary()
 
     def patch(self, patches: Patches) -> None:
-        """Patch their types, and ``Condition``."""
+        """Patch ``Lock``, ``RLock`` and ``Condition``."""
         acquiring = dict.fromkeys(("acquire", "__enter__"), self._acquire)
         releasing = dict.fromkeys(("release", "__exit__"), self._release)
         patches.replace(LockType, locked=self._is_locked, **acquiring, **releasing)
@@ -160,7 +160,7 @@ class Locks:
         return real(lock) and not self._is_held_by_other(lock)
 
     def _release_fully(self, real: Any, lock: RLock) -> object:
-        """A real thread may restore the result only after the simulation has ended."""
+        # A real thread may restore the result only after the simulation has ended.
         lock = self._own(lock)
         self._holds.pop(lock, None)
         return real(lock)
@@ -176,9 +176,9 @@ def _real_method(lock: object, name: str) -> Any:
 
 
 def _forwarded_to_lock(name: str) -> property:
-    """A ``Condition`` binds its lock's methods when it is created. Look them up at each use.
+    """Return a property that looks up a method of a ``Condition``'s lock at each use.
 
-    It keeps the real ones for the time after the simulation.
+    A ``Condition`` binds them when it is created, and keeps the real ones for after the simulation.
     """
     fallback: Any = vars(threading.Condition).get(name)
 

@@ -73,7 +73,7 @@ def _distinct(awaitables: Iterable[Any] = ()) -> Collection[Any]:
 
 
 def _all_tasks(real: Any, loop: Any = None) -> set[Any]:
-    """A set's order also depends on that of its insertions, and so on the tasks of other loops."""
+    # A set's order also depends on that of its insertions, and so on the tasks of other loops.
     return set(sorted(real(loop), key=hash))  # noqa: C414
 
 

@@ -81,7 +81,7 @@ def select_keys(
 
 
 def _selector_events(events: int) -> int:
-    """An error wakes both a reader and a writer."""
+    """Convert the events of ``poll`` to a selector's. An error wakes a reader and a writer."""
     is_readable = events & ~POLLOUT
     is_writable = events & ~POLLIN
     return (EVENT_READ if is_readable else 0) | (EVENT_WRITE if is_writable else 0)

@@ -34,7 +34,7 @@ _UUID_STATE = {
     "_last_timestamp_v7": None,
     "_last_counter_v7": 0,
 }
-"""With these, the kinds of UUID that contain a time depend only on the clock and on the seed."""
+"""The globals of ``uuid`` with which a time-based UUID depends only on the clock and the seed."""
 
 
 _GENERATOR: Any = vars(random)["_inst"]
@@ -93,7 +93,7 @@ class Randomness:
             _GENERATOR_MEMORY[:], _GENERATOR.gauss_next = streams.state
 
     def streams_for(self, imported_module: str) -> _Streams:
-        """Return those of the import of this module, or without a name the present ones."""
+        """Return the streams for the import of this module, or without a name the present ones."""
         if not imported_module:
             return self._present
         self.drawing_modules.add(imported_module)

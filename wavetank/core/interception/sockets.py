@@ -26,7 +26,7 @@ REPLY_SECONDS = 1
 """The real time that a real server gets to answer, before simulated time passes."""
 
 FURTHER_DATA_SECONDS = 0.02
-"""That time for the rest of an answer."""
+"""The real time that a real server gets to send the rest of an answer."""
 
 POLLIN = 0x1
 POLLOUT = 0x4
@@ -46,7 +46,7 @@ _by_descriptor: WeakValueDictionary[int, socket.socket] = WeakValueDictionary()
 
 
 class _SimulatedSocket(socket.socket):
-    """It closes without a ``ResourceWarning``, as the sockets of a process do when that ends."""
+    """A socket that closes without a ``ResourceWarning``, as those of an ending process do."""
 
     __slots__ = ()
 
@@ -63,7 +63,7 @@ def attach(sock: socket.socket, connection: BufferedConnection) -> None:
 
 
 def detach(sock: socket.socket) -> BufferedConnection | None:
-    """Take its simulated connection from a socket, if it has one."""
+    """Remove a socket's simulated connection and return it, if there is one."""
     return _connections.pop(sock, None)
 
 
@@ -279,7 +279,7 @@ class Sockets:
         return real(sock, *arguments)
 
     def _note_peer(self, sock: socket.socket, peer: Any = None) -> None:
-        """A pool may have connected the socket earlier. One end of a pair has no peer's name."""
+        # A pool may have connected the socket earlier. One end of a pair has no peer's name.
         __tracebackhide__ = True
         with suppress(OSError):
             peer = peer or _real_peer(sock)

@@ -104,7 +104,7 @@ class ThreadStates:
         self._open.discard(state)
 
     def _close_all(self) -> None:
-        """An interrupt may have kept a thread from being closed."""
+        """Close the threads that are still open, as an interrupt may leave them."""
         for each in tuple(self._open):
             each.close()
 
@@ -118,12 +118,12 @@ class AsyncioState(NamedTuple):
 
     @classmethod
     def present(cls) -> AsyncioState:
-        """Return that of the real thread."""
+        """Return the asyncio state of the real thread."""
         loop = asyncio._get_running_loop()
         return cls(loop, loop and asyncio.current_task(loop), sys.get_asyncgen_hooks())
 
     def swap_in(self) -> AsyncioState:
-        """Make it that of the real thread, and return the previous one."""
+        """Give the real thread this state, and return its previous one."""
         previous = self.present()
         if previous.loop and previous.task:
             asyncio._leave_task(previous.loop, previous.task)
@@ -161,7 +161,7 @@ class ThreadState:
 
     @contextmanager
     def running(self) -> Iterator[None]:
-        """Make it the state of the real thread during the block."""
+        """Give the real thread this state during the block."""
         outer = self._states.present
         self._swap()
         self._states.present = self

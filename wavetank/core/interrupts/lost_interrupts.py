@@ -29,7 +29,7 @@ MAX_CATCHES = 3
 """A function that has swallowed the interrupt this often is ended by force."""
 
 _TEST_RUNNERS = ("wavetank", "hypothesis", "_pytest", "pluggy", "unittest")
-"""These catch an interrupt only to pass it on, or to report what has been found."""
+"""The packages that catch an interrupt only to pass it on, or to report what has been found."""
 
 _PATCHING = (
     *("wavetank", "time_machine", "contextlib", "functools", "weakref", "_weakrefset"),
@@ -71,7 +71,7 @@ class _Watch(ExitStack):
 
     @property
     def is_swallowed(self) -> bool:
-        """Whether it was postponed, or has last been seen by code that may drop it."""
+        """Whether the interrupt was postponed, or was last seen by code that may drop it."""
         traceback = self.error.__traceback__
         if traceback is None or self._is_ignored:
             return True
@@ -95,7 +95,7 @@ class _Watch(ExitStack):
         return self._postponed_calls < MAX_POSTPONED_CALLS and _is_in_with_method(callers)
 
     def _raise_in(self, frame: FrameType) -> None:
-        """A profile function that raises is removed, so a trace function does it."""
+        """Raise the interrupt in a frame by a trace function; a profile function would be lost."""
         frames = [frame]
         if (traceback := self.error.__traceback__) is not None:
             self._catches[traceback.tb_frame] += 1
@@ -114,7 +114,7 @@ def _is_in_with_method(frames: Iterator[FrameType]) -> bool:
 
 
 def _comes_from(error: BaseException | None, interrupt: BaseException) -> bool:
-    """Return whether it is the interrupt, or has been raised while that was being handled."""
+    """Return whether the error is the interrupt, or was raised while that was being handled."""
     seen = set()
     while error is not None and error is not interrupt and id(error) not in seen:
         seen.add(id(error))

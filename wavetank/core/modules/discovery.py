@@ -42,7 +42,7 @@ def modules_below(name: str) -> tuple[str, ...]:
 
 
 def import_definitions(name: str, modules: Iterable[str]) -> None:
-    """Import those of the built-in ``modules`` that define a function of this name.
+    """Import the built-in ``modules`` that define a function of this name.
 
     Searching their text takes a twentieth of the time of importing them.
     """

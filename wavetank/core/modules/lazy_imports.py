@@ -37,7 +37,7 @@ def imported_value(value: Any) -> Any:
 
 
 def _parts_of(placeholder: object) -> tuple[str, str]:
-    """Return its module, and the name that it takes from there, or "" for a plain import."""
+    """Return a placeholder's module, and the name taken from there, or "" for a plain import."""
     path = repr(placeholder).split("'")[1]
     if not any(map(is_lazy, gc.get_referents(placeholder))):
         return path, ""

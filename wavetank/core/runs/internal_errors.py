@@ -87,7 +87,7 @@ def _parts_of(error: BaseException) -> tuple[BaseException, ...]:
 
 
 def _is_from_built_in_program(error: ProgramError) -> bool:
-    """The API server and the controllers must not raise, even with a ``raise`` statement."""
+    # The API server and the controllers must not raise, even with a ``raise`` statement.
     cause = error.__cause__
     if cause is None or isinstance(cause, BadInput) or _has_users_frame(cause):
         return False
@@ -125,7 +125,7 @@ def _last_own_entry(entry: TracebackType | None) -> TracebackType | None:
 
 
 def _is_replacement(frame: FrameType) -> bool:
-    """A call of a replaced function enters a closure. The code that installs those is none."""
+    # A call of a replaced function enters a closure. The code that installs those is none.
     return module_of(frame).startswith(_INTERCEPTION) and bool(frame.f_code.co_flags & CO_NESTED)
 
 

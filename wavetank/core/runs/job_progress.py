@@ -82,7 +82,7 @@ class CronPeriods:
     """
 
     def __init__(self, not_before: int) -> None:
-        """No state repeats another before that time, since some controllers act without timers."""
+        # No state repeats another before that time, since some controllers act without timers.
         self._not_before = not_before
         self._earlier: list[object] = []
 

@@ -128,7 +128,7 @@ _MAY_HAVE_PASSWORD = re.compile(
 
 
 def _is_password(name: str, value: str, names: re.Pattern[str] = _SETTING_NAME) -> bool:
-    """A name such as ``PASSWORD_POLICY`` or ``KEY`` counts only if its value looks generated."""
+    # A name such as ``PASSWORD_POLICY`` or ``KEY`` counts only if its value looks generated.
     if not CREDENTIAL_NAME.match(name) or _NO_PASSWORD.fullmatch(value):
         return False
     if _PLACEHOLDER.fullmatch(value) or _PLACEHOLDER.fullmatch(decode_base64(value)):

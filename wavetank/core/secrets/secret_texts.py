@@ -64,13 +64,13 @@ _CODE = re.compile(r"(?=.*\d|.*[a-z][A-Z])[^\s:=]+=*|[a-z]+(?:-[a-z]+)+")
 _MIN_QUOTED_PASSWORD_LENGTH = 4
 
 _IDENTIFYING_KEYS = ("stable_id", "trigger")
-"""Their values must match an acceptance. They name a port, a field or a host, and no credential."""
+"""The JSON keys whose values must match an acceptance. They name no credential."""
 
 HIDDEN_IN_TRACES: dict[str, str] = {}
 """The value that each spelling stands for."""
 
 HIDDEN_IN_MESSAGES: dict[str, str] = {}
-"""The same without words such as ``rollout``, which messages use in their own sense."""
+"""``HIDDEN_IN_TRACES`` without words such as ``rollout``, which messages use in their own sense."""
 
 LITERAL_PASSWORDS: set[str] = set()
 """The spellings of all literal passwords. Even a short one is hidden after its setting's name."""

@@ -52,7 +52,7 @@ def _call_up_to(call: RuleCall, step: int) -> RuleCall:
 
 
 def _is_drawn_in(lost: LostMessage, step: int) -> bool:
-    """A lost reply is a part of the step that has sent it."""
+    """Return whether a lost message is drawn in this step, as a reply that the step has sent."""
     return lost.is_reply and lost.start < lost.step == step
 
 

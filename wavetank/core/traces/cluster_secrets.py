@@ -51,7 +51,7 @@ def with_blank_secrets(config: Any) -> Any:
 
 
 def _is_of_test(trace: Trace) -> bool:
-    """A trace may have lost its machine. Only tests register the values of their Secrets."""
+    # A trace may have lost its machine. Only tests register the values of their Secrets.
     cluster = cluster_config(trace.config)
     assert cluster is not None
     secrets = (each for each in (*cluster.objects, *cluster.edits) if isinstance(each, Secret))

@@ -30,7 +30,7 @@ class SavedTest:
 
     @property
     def file(self) -> PurePosixPath:
-        """Its file, relative to pytest's rootdir."""
+        """The test's file, relative to pytest's rootdir."""
         return PurePosixPath(self.nodeid.partition("::")[0])
 
     @property

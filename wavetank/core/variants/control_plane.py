@@ -103,7 +103,7 @@ def with_control_plane(
 
 
 def _with_dumped_grace_period(config: Any) -> Any:
-    """The grace period of nodes also applies to a control plane that never fails."""
+    # The grace period of nodes also applies to a control plane that never fails.
     cluster = cluster_config(config)
     if cluster is None:
         return config

@@ -50,7 +50,7 @@ class Acceptance:
 
     @property
     def key(self) -> tuple[str, str, str]:
-        """What it accepts."""
+        """The id, the object and the trigger that the entry accepts."""
         return self.id, self.object, self.trigger
 
     @property
@@ -76,13 +76,13 @@ class Acceptance:
         return f"{self.text} ({self.origin})"
 
     def covers(self, finding: Acceptable, name: str) -> bool:
-        """Return whether it accepts this type of finding for the object with this kind and key."""
+        """Return whether the entry accepts the finding for the object with this kind and key."""
         is_object = not self.object or fnmatchcase(name, self.object)
         is_trigger = any(map(self.has_trigger, finding.all_triggers))
         return is_object and is_trigger and finding.type.is_called(self.id)
 
     def has_trigger(self, trigger: str) -> bool:
-        """Return whether it lists this trigger or a broader one, or accepts all."""
+        """Return whether the entry lists this trigger or a broader one, or accepts all."""
         listed = _delimited(self.trigger)  # not split, since a trigger may contain the separator
         return not self.trigger or any(_delimited(e) in listed for e in covering_triggers(trigger))
 

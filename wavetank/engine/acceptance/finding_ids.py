@@ -36,7 +36,7 @@ class Severity(Enum):
 
     @property
     def rank(self) -> int:
-        """Its position in a report."""
+        """The severity's position in a report."""
         return list(Severity).index(self)
 
     @property

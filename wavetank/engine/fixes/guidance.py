@@ -17,7 +17,7 @@ GENERAL_REMEDIES = (
     remedies.SURGE,
     remedies.MORE_REPLICAS,
 )
-"""These are tried last for the workloads of a failure, even if no cause suggests them."""
+"""The remedies that are tried last for a failure's workloads, even if no cause suggests them."""
 
 FOR_A_SECOND_REPLICA = (
     remedies.NODE_SPREAD,
@@ -26,7 +26,7 @@ FOR_A_SECOND_REPLICA = (
     remedies.READINESS_PROBE,
     remedies.PRE_STOP_SLEEP,
 )
-"""Without these, a lost node or zone, two drains or a rollout still fail two replicas."""
+"""What two replicas need to survive a lost node or zone, two drains and a rollout."""
 
 _APART = (remedies.NODE_SPREAD, remedies.ZONE_SPREAD, remedies.ANTI_AFFINITY)
 _PROBE_FAILURE = (remedies.PROBE_TIMEOUTS, remedies.PROBE_PORTS, remedies.STARTUP_PROBE)

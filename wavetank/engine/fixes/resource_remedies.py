@@ -84,7 +84,7 @@ def _more_cpu(target: Target, _: int) -> Proposal:
 
 
 def _request_up_to_limit(target: Target, _: int) -> Proposal:
-    """A limit that equals its request fits any node that takes the pod."""
+    """Propose memory requests equal to the limits, which then fit any node that takes the pod."""
     edits = tuple(
         target.edit(f"{path}.resources.requests.memory", _format_mebibytes(limit))
         for path, each in containers_of(target.workload)

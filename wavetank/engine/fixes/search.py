@@ -381,7 +381,7 @@ class _Search:
                 self._push(rank, child, blamed, sum(each.strength for each in child))
 
     def _passes_screening(self, candidate: Candidate) -> bool:
-        """The single disturbances may be cut short, because the whole test has them too."""
+        # The single disturbances may be cut short, because the whole test has them too.
         if candidate in self._screened or candidate in self._refuted:
             return candidate not in self._refuted
         self._stage = f"screening candidate {len(self._refuted) + 1}"

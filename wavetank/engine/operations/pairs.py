@@ -118,7 +118,7 @@ class PairSearch:
         return small_steps_checked() >= self._end
 
     def _play_subject(self, subject: Subject) -> bool:
-        """Return whether its timelines could be played. Raises ``Unfinished`` at the limit."""
+        """Play a subject's timelines; return False if impossible. Raises ``Unfinished``."""
         if self._is_spent():
             raise Unfinished
         neighbourhood = self._planner.neighbourhood(subject, self._max_size)

@@ -68,7 +68,7 @@ class TimelineScope:
         return f"{played}; not tried: {'; '.join(self._not_tried())}"
 
     def as_json(self) -> dict[str, Any]:
-        """Return it as JSON data, with all names."""
+        """Return the scope as JSON data, with all names."""
         return {
             "summary": self.describe(),
             "played": self.played,

@@ -44,7 +44,7 @@ _ISSUER_ANNOTATIONS = ("cert-manager.io/issuer", "cert-manager.io/cluster-issuer
 
 @adapter(REFERENCE_GRANT, f"GatewayClass.{GATEWAY_API_GROUP}")
 def setting(resource: Resource, inputs: Inputs) -> None:
-    """These kinds matter only through the Gateways and routes that use them."""
+    """Ignore a resource that matters only through the Gateways and routes that use it."""
 
 
 @adapter(GATEWAY, LISTENER_SET)

@@ -75,7 +75,7 @@ class NetworkCall(NamedTuple):
 
     @property
     def is_imported(self) -> bool:
-        """Whether it comes with a whole ConfigMap, which may be meant for other workloads too."""
+        """Whether the address comes with a whole ConfigMap, which other workloads may use too."""
         return self.in_file or ".envFrom[" in self.field_path
 
 

@@ -47,7 +47,7 @@ def may_have_one_node(manifests: Manifests) -> bool:
 
 
 def _targets_only_local_cluster(text: str) -> bool:
-    """Return whether its only target is a development cluster, which has one node by default."""
+    """Return whether a README targets only a development cluster, which has one node by default."""
     is_larger = _LARGER_CLUSTER.search(text) or _WORKER_COUNT.search(text)
     return bool(_LOCAL_CLUSTER.search(text)) and not is_larger
 

@@ -99,13 +99,13 @@ class ContainerHistory:
 
     @property
     def started_at(self) -> int | None:
-        """When its present run began."""
+        """When the container's present run began."""
         running = self.status.state.running
         return None if running is None else running.started_at
 
     @property
     def follows_reboot(self) -> bool:
-        """Whether its last run ended with its node, or while that node was coming up."""
+        """Whether the container's last run ended with its node, or while that was coming up."""
         last = self.status.last_state.terminated
         if last is not None and last.reason in _LOST_WITH_NODE:
             return True

@@ -53,7 +53,7 @@ def find_pod_field(manifests: Manifests, resource: Resource) -> str:
 
 
 def may_have_services(manifests: Manifests, resource: Resource) -> bool:
-    """Return whether its controller probably creates a Service: it configures one, or has pods."""
+    """Return whether the resource configures a Service or has pods, and so probably gets one."""
     if not _may_have_pods(resource):
         return False
     has_field = any(_SERVICE_FIELD.fullmatch(name) for _, name, _ in _spec_fields(resource))
@@ -106,7 +106,7 @@ def _counts_pods(manifests: Manifests, resource: Resource) -> bool:
 
 
 def _is_scalable(manifests: Manifests, resource: Resource) -> bool:
-    """Return whether its kind has a scale subresource, or an autoscaler targets it."""
+    """Return whether the resource's kind has a scale subresource, or an autoscaler targets it."""
     return any(
         (each.metadata.namespace, target.kind, target.name)
         == (resource.namespace, resource.kind, resource.name)

@@ -62,7 +62,7 @@ _SYSTEM_FOLDER = re.compile(
 
 
 def may_be_data_store(container: Container) -> bool:
-    """Return whether its image, tag, name, ports, variables, command or mounts suggest a store."""
+    """Return whether a container's image, name, ports, env, command or mounts suggest a store."""
     image = _words(image_name_of(container))
     tag = _words(container.image.partition("@")[0].rpartition("/")[2].partition(":")[2])
     if _names_store(image):
@@ -80,7 +80,7 @@ def may_be_data_store(container: Container) -> bool:
 
 
 def writes_to_own_volume(manifests: Manifests, workload: Workload) -> bool:
-    """Return whether it may write to a folder of its node, or to a claim of unknown access mode."""
+    """Return whether a workload may write to a node's folder, or a claim of unknown access mode."""
     claims = {key_of(each) for each in manifests.of_kind("PersistentVolumeClaim")}
     for volume in written_volumes(workload):
         if host_data_path(volume) and workload.kind != "DaemonSet":

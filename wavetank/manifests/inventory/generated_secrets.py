@@ -61,7 +61,7 @@ def _from_secret_provider_class(source: Resource) -> Iterator[GeneratedSecret]:
 
 
 def is_unmounted_provider_class(source: Resource, manifests: Manifests) -> bool:
-    """Return whether it is a SecretProviderClass that writes nothing, since no pod mounts it."""
+    """Return whether the source is a SecretProviderClass that no pod mounts, so writes nothing."""
     return source.kind == "SecretProviderClass" and not any(
         mount.get("name") == volume.get("name")
         for each in all_pod_sources(manifests)

@@ -73,7 +73,7 @@ def missing_storage_classes(
 
 
 def _assumed_class(name: str) -> StorageClass:
-    """A local volume can be provisioned only once its pod has a node."""
+    # A local volume can be provisioned only once its pod has a node.
     fields = {"volumeBindingMode": "WaitForFirstConsumer"} if LOCAL_STORAGE.search(name) else {}
     return StorageClass(ObjectMeta(name, ""), PLACEHOLDER_PROVISIONER, rest=UntypedFields(fields))
 

@@ -19,7 +19,7 @@ OUTLIER_SECONDS = 30
 """An outlier exceeds this multiple of the median by this many seconds."""
 
 RESTART_SECONDS = 180
-"""That margin for a restarted container, which may first have to recover its data."""
+"""``OUTLIER_SECONDS`` for a restarted container, which may first have to recover its data."""
 
 
 class TimedPod(NamedTuple):

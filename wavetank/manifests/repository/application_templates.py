@@ -199,7 +199,7 @@ def _expand_slugify(action: str) -> str:
 
 
 def _failure(why: NotRendered) -> NotRendered:
-    """A syntax error is one in Argo CD too. Other errors may be due to Helm."""
+    """Reword a template's error. Argo CD shares a syntax error; others may be due to Helm."""
     if found := re.search(r"parse error at \S+ (.*)", why.reason):
         return NotRendered(f"its Go template does not parse: {found[1]}")
     reason = f"its Go template was not evaluated: {why.reason}"

@@ -56,7 +56,7 @@ class _Expression:
         return re.sub(r"\$(\$)|\\([/\\])", r"\1\2", text) if has_escapes else text
 
     def evaluate(self, depth: int = 0) -> str:
-        """Return its value. Raises ``_MalformedExpression``."""
+        """Return the expression's value. Raises ``_MalformedExpression``."""
         if depth > MAX_NESTING:
             raise _MalformedExpression
         if self._is_at("#"):

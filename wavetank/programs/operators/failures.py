@@ -88,7 +88,7 @@ class RejectedRequest:
 
     @property
     def is_lost_race(self) -> bool:
-        """Whether it is a conflict that the operator had no need to retry."""
+        """Whether the failure is a conflict that the operator had no need to retry."""
         return self.code == 409 and self.attempts < FUTILE_RETRY_THRESHOLD
 
 

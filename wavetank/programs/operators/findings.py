@@ -72,7 +72,7 @@ class Sighting:
 
     @property
     def covering_ids(self) -> tuple[FindingId, ...]:
-        """Its id, and the more general one that stands for it too."""
+        """The finding's id, and the more general one that stands for it too."""
         is_child = self.id.invariant == DELETED_CHILD_INVARIANT
         return self.id, self.id.for_all_children if is_child else self.id.as_edit
 

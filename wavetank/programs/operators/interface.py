@@ -63,7 +63,7 @@ class OperatorRunner(Protocol):
 
     @property
     def supports_failover(self) -> bool:
-        """Whether it can start a second replica, which takes over the leader's Lease."""
+        """Whether the operator can start a second replica, which takes over the leader's Lease."""
         return True
 
     def with_patience(self, seconds: float) -> OperatorRunner | None:

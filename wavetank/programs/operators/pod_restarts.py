@@ -66,7 +66,7 @@ class PodRestarts:
 
     @cached_property
     def _outdated(self) -> list[tuple[OutdatedValue, str]]:
-        """The values that the edit changes, and pods have not started with; who restarts those."""
+        """Each value that the edit changes and pods have not started with, with its restarter."""
         anyway = {(each.source, each.key) for each in outdated_pod_values(self.before)}
         return [
             (each, _restarter(self.cluster.session.plane, each))

@@ -312,7 +312,7 @@ class RunRecords:
 
     @property
     def awaited(self) -> tuple[str, ...]:
-        """Those of ``never_found`` that the operator was retrying, to no effect, at the end.
+        """The objects in ``never_found`` that the operator was retrying, to no effect, at the end.
 
         Its retries need not request an object again if it has logged an error about it, and has
         created nothing since.

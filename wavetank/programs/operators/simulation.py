@@ -66,7 +66,7 @@ MAX_REQUESTS_AND_DELIVERIES = 10_000
 MAX_WRITES = 600
 """Number of effective writes at which a run is cut short. Only a hot loop makes that many."""
 MAX_BURST_UPDATES = 100
-"""Likewise without faults, for updates of one object with no pause and no creation in between."""
+"""Number of updates of one object, with no fault, pause or creation, that ends a run."""
 
 
 class OperatorSimulation(OperatorCluster):

@@ -13,7 +13,7 @@ from wavetank.model.cluster.cluster import ControlPlane
 
 _HEALTHY_CONDITION = re.compile("Ready|Available|Healthy|Reconciled|ReconcileSuccess|Synced")
 _COMPONENT_READY_CONDITION = re.compile(r"\w+(?<!Not)(Ready|Available)")
-"""These count only without an overall condition, because the part may be optional."""
+"""The condition of a component. It may be optional, so this counts only without an overall one."""
 _UNHEALTHY_CONDITION = re.compile(r"(?!No[A-Zt])\w*(Degraded|Failed|Failure|Error|Stalled)")
 IN_PROGRESS_CONDITION = re.compile(
     r"(Progressing|Reconciling)=True(?!.*(Available|Complete|Succe))"

@@ -61,7 +61,7 @@ class _Variable(NamedTuple):
     container: str
 
     def __str__(self) -> str:
-        """Return its key in ``Assumptions.chosen``."""
+        """Return the variable's key in ``Assumptions.chosen``."""
         return f"{self.duration} {self.container}"
 
 

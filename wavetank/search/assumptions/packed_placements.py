@@ -77,7 +77,7 @@ def _describe(targets: list[Domain]) -> str:
 def _with_new_contents(
     found: FoundPlacements, domains: list[Domain], layout: Layout
 ) -> list[Domain]:
-    """Return those of a node and its zone that hold pods which no placement has together."""
+    """Return the domains, of a node and its zone, with pods that no placement has together."""
     on_node = domains[0].contents(layout)
     return [
         each

@@ -255,7 +255,7 @@ def _counted_surge(workload: WorkloadPods) -> int:
 
 
 def is_pinned(workload: WorkloadPods) -> bool:
-    """Return whether its template sets nodeName, so that no scheduler sees its pods."""
+    """Return whether a workload's template sets nodeName, so that no scheduler sees its pods."""
     template = getattr(getattr(workload.owner, "spec", None), "template", None)
     return template is not None and bool(template.spec.node_name)
 

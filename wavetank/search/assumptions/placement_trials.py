@@ -75,7 +75,7 @@ class PlacementTrials:
         return [each for each in self._distinct_domains if each.level == level]
 
     def largest_classes(self, level: str) -> list[Domain]:
-        """Return those of the :meth:`classes` that are tried."""
+        """Return the :meth:`classes` that are tried, which are the largest."""
         return self.classes(level)[:MAX_CLASSES]
 
     def why_pods_cannot_move(self) -> str:

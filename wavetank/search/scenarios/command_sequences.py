@@ -235,7 +235,7 @@ class CommandSequenceGenerator:
         yield from self._sometimes_wait(0.25)
 
     def _lag(self) -> CommandSequence:
-        """An informer, a whole process or an API server falls behind."""
+        """Let an informer, a whole process or an API server fall behind."""
         informer = self._choose_informer()
         servers = list(self._player.run.state.servers)
         hold_names = [informer, informer, informer, informer.partition("/")[0], *servers[1:] * 3]
@@ -245,7 +245,7 @@ class CommandSequenceGenerator:
         yield "settle"
 
     def _missed_events(self) -> CommandSequence:
-        """A watch breaks, or a process restarts, and sees only the result of some changes."""
+        """Break a watch or restart a process, so that it sees only the result of some changes."""
         informer = self._choose_informer()
         process = informer.partition("/")[0]
         breaks = self._random.random() < 0.7
@@ -258,7 +258,7 @@ class CommandSequenceGenerator:
         yield "settle"
 
     def _slow_containers(self) -> CommandSequence:
-        """Containers are slow to start, stop or finish, so that pods stay in transient states."""
+        """Delay the start, stop or end of containers, so that pods stay in transient states."""
         hold_name = self._random.choice(CONTAINER_STEP_KINDS)
         if hold_name in self._player.holds:
             yield f"release {hold_name}"
@@ -267,7 +267,7 @@ class CommandSequenceGenerator:
             yield from self._while_held(hold_name)
 
     def _recreate(self) -> CommandSequence:
-        """An object is deleted and created again, while a cache may still hold the old one."""
+        """Delete an object and create it again, while a cache may still hold the old one."""
         random = self._random
         names = list(configured_objects_by_name(self._player.cluster.config))
         if not names:
@@ -289,7 +289,7 @@ class CommandSequenceGenerator:
             yield "settle"
 
     def _disturbed_request(self) -> CommandSequence:
-        """An event happens, and one of the requests that it causes is disturbed."""
+        """Cause an event, and disturb one of the requests that follow from it."""
         yield self._choose_event()
         preview = self._player.fork()
         preview.play("settle")
@@ -325,7 +325,7 @@ class CommandSequenceGenerator:
             yield "release"
 
     def _racing_users(self) -> CommandSequence:
-        """A user's request stops inside the API server, while another event overtakes it."""
+        """Stop a user's request inside the API server, while another event overtakes it."""
         yield f"hold {KUBECTL}"
         yield self._choose_event()
         yield f"{self._random.choice((*HANDLER_FAULTS, 'send'))} {KUBECTL}"

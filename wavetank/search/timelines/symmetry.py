@@ -23,7 +23,7 @@ from wavetank.model.grouping import group_pairs
 from wavetank.model.interface import Action
 
 _ASYMMETRIC_KINDS = ("Job", "CronJob", "HorizontalPodAutoscaler", "PersistentVolume")
-"""These start or remove pods later, or tie them to nodes."""
+"""The kinds that start or remove pods later, or tie them to nodes."""
 
 
 def without_symmetric_targets(plane: ControlPlane, actions: list[Action]) -> list[Action]:
@@ -55,7 +55,7 @@ def _is_movable(pod: Pod) -> bool:
 
 
 def _role(pod: Pod) -> str:
-    """The pods of a StatefulSet differ by their ordinals."""
+    """Return what interchangeable pods share: their owner, unless that is a StatefulSet."""
     owner = controller_of(pod)
     return pod.metadata.uid if owner is None or owner.kind == "StatefulSet" else owner.uid
 

@@ -94,7 +94,7 @@ class Task:
 
     @property
     def ordered_group(self) -> InjectionGroup | None:
-        """Its group, if that has the first injections of a rule. Others are sampled at random."""
+        """The task's group if it has a rule's first injections. Others are sampled at random."""
         return self.group if self.slot and self.slot.rank is InjectionPriority.MAIN else None
 
     @property
@@ -105,7 +105,7 @@ class Task:
         return self.stage, slot.actor is None, slot.point.small_steps is None, slot.job is None
 
     def visit(self, search: int, ahead: int = 0) -> Visit:
-        """Return its next visit in the ``search`` with this number, or one that far ``ahead``."""
+        """Return the task's next visit in the numbered ``search``, or one that far ``ahead``."""
         index = self.visits + ahead
         disturbance: Disturbance | None = None
         if self.choices and self.group:

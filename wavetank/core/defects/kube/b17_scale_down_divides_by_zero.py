@@ -19,7 +19,7 @@ from wavetank.model.cluster.config import web_deployment
 _INSTANTLY_READY_DEPLOYMENT = with_pod_template(
     web_deployment(2), containers=(Container("web", "web:1"),), node_name="n1"
 )
-"""Its pods need neither the scheduler nor a probe, so that they are ready at once."""
+"""A Deployment whose pods need neither the scheduler nor a probe, and so are ready at once."""
 
 DEFECT = Anomaly(
     id="B17",

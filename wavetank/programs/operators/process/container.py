@@ -80,7 +80,7 @@ class ManagerContainer:
         self.absent: dict[str, None] = {}
 
     def variables(self, overrides: Mapping[str, str]) -> dict[str, str]:
-        """Return its variables. One that is in ``overrides`` has that value."""
+        """Return the container's environment variables. A value in ``overrides`` wins."""
         found: dict[str, str] = {}
         for source in self._container.get("envFrom", ()):
             kind = "Secret" if "secretRef" in source else "ConfigMap"

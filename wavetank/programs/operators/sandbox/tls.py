@@ -21,7 +21,7 @@ class _PlaintextSSLObject:
         return self._incoming.read(size)
 
     def __getattr__(self, name: str) -> Any:
-        """The handshake and the shutdown do nothing, and have no results to ask for."""
+        """Return a method that does nothing: the handshake and the shutdown have no effect."""
         return lambda *_, **__: None
 
 

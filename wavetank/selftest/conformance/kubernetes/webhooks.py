@@ -19,8 +19,8 @@ from wavetank.model.frozen_map import FrozenMap
 
 @frozen
 class CallRecordingWebhook:
-    """Appends its ``name`` and the request's attributes to an annotation, to show call order and
-    repetition.
+    """A webhook that appends its ``name`` and the request's attributes to an annotation, to show
+    the order and the repetition of calls.
     """
 
     name: str

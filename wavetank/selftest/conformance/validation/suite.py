@@ -30,7 +30,7 @@ from wavetank.selftest.conformance.validation.mutations import NAMESPACE, FieldE
 
 STRICT_DRY_RUN_QUERY = "dryRun=All&fieldValidation=Strict"
 DISABLED_ADMISSION_PLUGINS = "-PodSecurity -Priority -RuntimeClass"
-"""These plugins are off, because their decisions are about the cluster, not the object."""
+"""The admission plugins that are off, because they decide about the cluster, not the object."""
 
 
 @frozen
