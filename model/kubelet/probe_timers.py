@@ -44,8 +44,7 @@ def probe_timers(
 def _late_timers(container: Container, run: ContainerRun, is_warming_up: bool) -> dict[str, int]:
     """Return timers that tick one second before the change that each probe is there to notice.
 
-    That phase also fits the most failed probes into a start-up, so it restarts the container if any
-    phase does. A warm-up stands for pods that have come up, and so has the mildest phase for that.
+    Each probe then notices its change as late as it can. A later rule overrides an earlier one.
     """
     behaviour = run.behaviour
     started = run.started_at or 0
@@ -53,22 +52,26 @@ def _late_timers(container: Container, run: ContainerRun, is_warming_up: bool) -
     assert behaviour is not None
     startup = startup_probe(container)
     readiness = container.readiness_probe
-    ends = [n for n in (behaviour.hangs_after, behaviour.closes_after) if n is not None]
 
     def first_success(probe: Probe) -> int:
         seconds = max(seconds_until_success(probe, behaviour), probe.initial_delay_seconds)
         return max(began, started + seconds)
 
+    # The liveness and readiness probes just miss the moment at which the container stops serving.
+    ends = [n for n in (behaviour.hangs_after, behaviour.closes_after) if n is not None]
     timers = dict.fromkeys((LIVENESS, READINESS), started + min(ends) - 1) if ends else {}
     if startup is not None:
+        # The startup probe just misses the end of the start-up. Its success triggers readiness.
         timers[STARTUP] = first_success(startup) - 1
-        timers.pop(READINESS, None)  # the success of the startup probe triggers it
+        timers.pop(READINESS, None)
     elif readiness is not None and not ends and first_success(readiness) > began:
+        # The readiness probe just misses that end instead, unless it passes at once.
         timers[READINESS] = first_success(readiness) - 1
-    guard = startup or container.liveness_probe
-    if guard and (needed := seconds_until_success(guard, behaviour)) > min(
-        startup_limits(container)
-    ):
-        missed = guard.initial_delay_seconds if is_warming_up else needed
-        timers[LIVENESS if startup is None else STARTUP] = started + missed - 1
+    if (guard := startup or container.liveness_probe) is not None:
+        needed = seconds_until_success(guard, behaviour)
+        if needed > min(startup_limits(container)):
+            # The most failed probes fit into this start-up, so it restarts if it does in any phase.
+            # A warm-up stands for pods that have come up, so its first probe is as late as can be.
+            missed = guard.initial_delay_seconds if is_warming_up else needed
+            timers[LIVENESS if startup is None else STARTUP] = started + missed - 1
     return timers

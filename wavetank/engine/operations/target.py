@@ -105,32 +105,45 @@ class OperationChooser:
 
     def second(self, plane: ControlPlane, first: Action) -> list[Action]:
         """Return the operations to begin now, unless they were tried at an equivalent moment."""
-        subject = self.subject
         pods = _ready_pods(plane, self.subject.peers)
-        drains = [Drain(node) for node in _busiest_node(pods) if len(plane.nodes) > 1]
-        # Two drains are a routine operation.
-        drains = [] if isinstance(first, Drain) else drains
-        options: list[Action] = []
-        if has_ended := is_settled(plane):
-            # A drain or a scale-up leaves less room for good. A rollout leaves as much as before.
-            if self.neighbourhood.is_limited and not isinstance(first, RollOut):
-                peak = self.neighbourhood.peaks.get(subject.name)
-                options = [*self._rollouts()[:1], *([peak] if peak else ()), *drains]
-        elif subject.services and not isinstance(first, Scale):
-            # That two pods need a PodDisruptionBudget is a finding of the two drains.
-            is_guarded = subject.has_budget or subject.replicas > 2
-            options = [*self._rollouts(), *(drains if is_guarded else ())]
+        # Two drains are a routine operation, and so are not played as a pair.
+        may_drain = len(plane.nodes) > 1 and not isinstance(first, Drain)
+        drains = [Drain(node) for node in _busiest_node(pods) if may_drain]
+        has_ended = is_settled(plane)
+        options = self._after(first, drains) if has_ended else self._during(first, drains)
         chosen = []
-        for each in options:
-            on_node = sum(pod.spec.node_name == getattr(each, "node", None) for pod in pods)
-            key = first, on_node or each, len(pods), has_ended
-            if each != first and key not in self._tried:
-                self._tried.add(key)
-                chosen.append(each)
+        for second in options:
+            pair = first, _effect_of(second, pods), len(pods), has_ended
+            if second != first and pair not in self._tried:
+                self._tried.add(pair)
+                chosen.append(second)
         return chosen
+
+    def _after(self, first: Action, drains: list[Drain]) -> list[Action]:
+        """Return the operations that may lack room once ``first`` has ended."""
+        # A drain or a scale-up leaves less room for good. A rollout leaves as much as before.
+        if not self.neighbourhood.is_limited or isinstance(first, RollOut):
+            return []
+        peak = self.neighbourhood.peaks.get(self.subject.name)
+        return [*self._rollouts()[:1], *([peak] if peak else ()), *drains]
+
+    def _during(self, first: Action, drains: list[Drain]) -> list[Action]:
+        """Return the operations that may take a Service's last pod while ``first`` goes on."""
+        if not self.subject.services or isinstance(first, Scale):
+            return []
+        # That two pods need a PodDisruptionBudget is a finding of the two drains.
+        is_guarded = self.subject.has_budget or self.subject.replicas > 2
+        return [*self._rollouts(), *(drains if is_guarded else ())]
 
     def _rollouts(self) -> list[Action]:
         return [rollout_action(each.template_of) for each in self.subject.peers]
+
+
+def _effect_of(operation: Action, pods: Iterable[Pod]) -> Hashable:
+    """Return what equivalent operations share. For drains, that is the number of evicted pods."""
+    if isinstance(operation, Drain):
+        return sum(pod.spec.node_name == operation.node for pod in pods)
+    return operation
 
 
 def _ready_pods(plane: ControlPlane, workloads: Iterable[Workload]) -> list[Pod]:

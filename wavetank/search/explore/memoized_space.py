@@ -92,7 +92,7 @@ class MemoizedSpace(StateSpace):
         symmetric = [(path, value)]
         if self.renamings is not None:
             symmetric = self.frames.twins(self.renamings, path, value)
-        lanes = self.lanes.of(self._fingerprint(*twin) for twin in symmetric)
+        lanes = self.lanes.pack(self._fingerprint(*twin) for twin in symmetric)
         return lanes + (number << self.lanes.bits + FIELD_BITS * field)
 
     def _weight_of(self, path: PartPath, value: Any) -> int:
@@ -254,4 +254,4 @@ class MemoizedSpace(StateSpace):
     def fingerprints(self, places: Sequence[int]) -> list[int]:
         """Return the smallest symmetry lane of each state."""
         lanes = (1 << self.lanes.bits) - 1
-        return self.lanes.least([place & lanes for place in places])
+        return self.lanes.smallest([place & lanes for place in places])

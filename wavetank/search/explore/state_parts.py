@@ -175,7 +175,7 @@ class StateSplitter:
     def twins(self, renamings: SymmetryPermutations, path: PartPath, value: Any) -> list[StatePart]:
         """Return a part's path and value under each renaming."""
         if path and path[0] != "state":
-            return [(path, renamings.known(renaming, value)) for renaming in renamings.all]
+            return [(path, renamings.rename_values(renamer, value)) for renamer in renamings.all]
         key_hints, hint = self._hints[path] if path else ((), Any)
         return [
             (

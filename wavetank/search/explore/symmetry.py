@@ -59,7 +59,7 @@ class SymmetryPermutations:
 
     def __init__(
         self,
-        question: SearchProblem,
+        problem: SearchProblem,
         start: Any,
         symmetries: Iterable[Symmetry],
         *,
@@ -68,9 +68,9 @@ class SymmetryPermutations:
         self._spot_checks = spot_checks
         self._states_counted = 0
         groups = [
-            (each, group)
-            for each in symmetries
-            for group in find_interchangeable_groups(start, each)
+            (symmetry, group)
+            for symmetry in symmetries
+            for group in find_interchangeable_groups(start, symmetry)
         ]
         count = prod(factorial(len(group)) for _, group in groups)
         if count > MAX_PERMUTATIONS:
@@ -78,8 +78,8 @@ class SymmetryPermutations:
                 "symmetry", f"{count:,} permutations exceed the limit of {MAX_PERMUTATIONS}"
             )
         choices = [
-            [(each, dict(zip(group, order, strict=True))) for order in permutations(group)]
-            for each, group in groups
+            [(symmetry, dict(zip(group, order, strict=True))) for order in permutations(group)]
+            for symmetry, group in groups
         ]
         self.all = [Renamer(permutation_renaming(start, chosen)) for chosen in product(*choices)]
         orders = list(product(*(permutations(range(len(group))) for _, group in groups)))
@@ -91,23 +91,21 @@ class SymmetryPermutations:
             ]
             for one in orders
         ]
-        ghosts = chain.from_iterable(inv.all_ghosts for inv in question.invariants)
+        ghosts = chain.from_iterable(inv.all_ghosts for inv in problem.invariants)
         self._hints = {ghost.name: _first_parameter_hint(ghost.fold) for ghost in ghosts} | {
-            inv.name: _first_parameter_hint(inv.check) for inv in question.of_kind(Kind.HISTORY)
+            inv.name: _first_parameter_hint(inv.check) for inv in problem.of_kind(Kind.HISTORY)
         }
 
     def is_due(self) -> bool:
         """Return whether symmetry should be checked for the next state."""
         self._states_counted += 1
-        is_spot = (
-            self._states_counted <= SPOT_CHECK_FIRST
-            or not self._states_counted % SPOT_CHECK_INTERVAL
-        )
+        counted = self._states_counted
+        is_spot = counted <= SPOT_CHECK_FIRST or counted % SPOT_CHECK_INTERVAL == 0
         return is_spot or not self._spot_checks
 
-    def known(self, way: Renamer, states: NamedValues) -> NamedValues:
-        """Return the values of monitors or ghost variables under the renaming ``way``."""
-        return FrozenMap({name: way(state, self._hints[name]) for name, state in states.items()})
+    def rename_values(self, renamer: Renamer, values: NamedValues) -> NamedValues:
+        """Return the values of monitors or ghost variables under a renaming."""
+        return FrozenMap({name: renamer(each, self._hints[name]) for name, each in values.items()})
 
 
 def _compose_permutations(first: tuple[int, ...], second: tuple[int, ...]) -> tuple[int, ...]:
@@ -134,20 +132,16 @@ def violations_as_symmetry_errors() -> Iterator[None]:
         ) from None
 
 
-def check_symmetry(space: StateSpace, place: Any, twins: Iterable[Any]) -> None:
-    """Raise :class:`ReductionFailed` unless ``twins`` are valid and have the same successors as
-    ``place``.
-    """
+def check_symmetry(space: StateSpace, state: Any, twins: Iterable[Any]) -> None:
+    """Raise :class:`ReductionFailed` unless the ``twins`` are valid and have equal successors."""
     space.checks["symmetry"] += 1
-    _check_same_successors(space, place, twins)
+    _check_same_successors(space, state, twins)
 
 
-def check_normalization_is_sound(
-    space: StateSpace, place: Any, tidied: Callable[[Any], Any]
-) -> None:
-    """Check that each successor of ``place`` is equivalent to its ``Symmetry.tidy`` form."""
-    for _, successor in space.steps(place):
-        if (twin := tidied(successor)) != successor:
+def check_normalization_is_sound(space: StateSpace, state: Any, tidy: Callable[[Any], Any]) -> None:
+    """Check that each successor of ``state`` is equivalent to its ``Symmetry.tidy`` form."""
+    for _, successor in space.steps(state):
+        if (twin := tidy(successor)) != successor:
             try:
                 _actions_by_successor(space, twin)
             except ViolationFound:  # the search reports it when it gets there
@@ -160,8 +154,8 @@ def check_normalization_is_sound(
                 ) from None
 
 
-def _check_same_successors(space: StateSpace, place: Any, twins: Iterable[Any]) -> None:
-    expected = _actions_by_successor(space, place)
+def _check_same_successors(space: StateSpace, state: Any, twins: Iterable[Any]) -> None:
+    expected = _actions_by_successor(space, state)
     for twin in dict.fromkeys(twins):
         with violations_as_symmetry_errors():
             space.ask([twin])
@@ -173,8 +167,8 @@ def _check_same_successors(space: StateSpace, place: Any, twins: Iterable[Any]) 
             )
 
 
-def _actions_by_successor(space: StateSpace, place: Any) -> dict[int, Any]:
-    steps = list(space.steps(place))
+def _actions_by_successor(space: StateSpace, state: Any) -> dict[int, Any]:
+    steps = list(space.steps(state))
     fingerprints = space.fingerprints([successor for _, successor in steps])
     return dict(zip(fingerprints, (action for action, _ in steps), strict=True))
 
@@ -187,16 +181,16 @@ class PermutationHashLayout:
         self.bits = 8 * PERMUTATION_HASH_BYTES * count
         self._unpack = Struct("<" + "Q2x" * count).unpack
 
-    def of(self, fingerprints: Iterable[int]) -> int:
+    def pack(self, fingerprints: Iterable[int]) -> int:
         """Pack a part's fingerprints, one per renaming, into lanes."""
         return sum(
             each << 8 * PERMUTATION_HASH_BYTES * lane for lane, each in enumerate(fingerprints)
         )
 
-    def least(self, places: Sequence[int], at: int = 0) -> list[int]:
+    def smallest(self, states: Sequence[int], at: int = 0) -> list[int]:
         """Return the smallest lane of each state. Only lanes may be stored from bit ``at`` up."""
         if self.count == 1:
-            return [place >> at & FINGERPRINT_MASK for place in places]
+            return [state >> at & FINGERPRINT_MASK for state in states]
         size = self.bits // 8
         unpack = self._unpack
-        return [min(unpack((place >> at).to_bytes(size, "little"))) for place in places]
+        return [min(unpack((state >> at).to_bytes(size, "little"))) for state in states]

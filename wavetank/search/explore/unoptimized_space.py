@@ -128,8 +128,8 @@ class UnoptimizedStateSpace(StateSpace):
         return [
             SearchState(
                 renaming(place.state),
-                renamings.known(renaming, place.monitors),
-                renamings.known(renaming, place.ghosts),
+                renamings.rename_values(renaming, place.monitors),
+                renamings.rename_values(renaming, place.ghosts),
             )
             for renaming in renamings.all
         ]

@@ -48,30 +48,39 @@ class CombinationCoverage:
     total: int
 
 
+@frozen
+class _Dimensions:
+    """A subject's features with their ``values``, the ``edited`` features, and its ``phases``."""
+
+    values: set[tuple[str, str]]
+    edited: set[str]
+    phases: set[str]
+
+
 def combination_report(
     covered: Iterable[Combination], subjects: Collection[str] = ()
 ) -> tuple[CombinationCoverage, ...]:
     """Count the covered combinations of each kind, in these subjects or else in all."""
-    # A combination begins with its kind and its subject.
-    parts = group_pairs((each[:2], each[2:]) for each in covered)
+    parts_of = group_pairs(((kind, subject), tuple(parts)) for kind, subject, *parts in covered)
     reached: Counter[str] = Counter()
     total: Counter[str] = Counter()
     for subject in subjects or all_subjects():
-        values, edited, phases = _subject_dimensions(subject)
-        features = {name for name, _ in values}
-        total[FEATURE_VALUE] += len(values)
-        reached[FEATURE_VALUE] += len(values.intersection(parts.get((FEATURE_VALUE, subject), ())))
-        factors: dict[str, Sequence[Collection[str]]] = {
+        dimensions = _subject_dimensions(subject)
+        features = {feature for feature, _ in dimensions.values}
+        covered_values = parts_of.get((FEATURE_VALUE, subject), ())
+        total[FEATURE_VALUE] += len(dimensions.values)
+        reached[FEATURE_VALUE] += len(dimensions.values.intersection(covered_values))
+        axes_by_kind: dict[str, Sequence[Collection[str]]] = {
             FEATURE_PAIR: (features, features),
-            DISTURBANCE_X_PHASE: (DISTURBANCE_COMMANDS, phases),
-            EDITED_FEATURE_X_PHASE: (edited, phases),
-            FEATURE_X_DISTURBANCE_X_PHASE: (features, DISTURBANCE_COMMANDS, phases),
+            DISTURBANCE_X_PHASE: (DISTURBANCE_COMMANDS, dimensions.phases),
+            EDITED_FEATURE_X_PHASE: (dimensions.edited, dimensions.phases),
+            FEATURE_X_DISTURBANCE_X_PHASE: (features, DISTURBANCE_COMMANDS, dimensions.phases),
         }
-        for kind, axes in factors.items():
+        for kind, axes in axes_by_kind.items():
             total[kind] += comb(len(features), 2) if kind == FEATURE_PAIR else prod(map(len, axes))
             reached[kind] += sum(
-                all(part in axis for part, axis in zip(each, axes, strict=True))
-                for each in parts.get((kind, subject), ())
+                all(part in axis for part, axis in zip(parts, axes, strict=True))
+                for parts in parts_of.get((kind, subject), ())
             )
     return tuple(CombinationCoverage(kind, reached[kind], n) for kind, n in total.items())
 
@@ -86,13 +95,13 @@ def format_combinations(rows: Sequence[CombinationCoverage]) -> list[str]:
     ]
 
 
-def _subject_dimensions(subject: str) -> tuple[set[Combination], set[str], set[str]]:
-    """Return a subject's values of features, the features that users edit, and its phases."""
+def _subject_dimensions(subject: str) -> _Dimensions:
+    """Find a subject's dimensions by generating its clusters until they show nothing new."""
     random = Random(0)
     empty_tracker = CombinationTracker()
     clusters_without_new = 0
     used: Counter[tuple[str, Scalar]] = Counter()
-    values: set[Combination] = set()
+    values: set[tuple[str, str]] = set()
     edited: set[str] = set()
     kinds: set[str] = set()
 
@@ -101,7 +110,7 @@ def _subject_dimensions(subject: str) -> tuple[set[Combination], set[str], set[s
             edited.update(str(each).partition("=")[0] for each in options if each)
             return None
         for each in empty_tracker.uncovered(subject, name, options):
-            values.update(value[2:] for value in value_combinations(subject, name, each))
+            values.update((name, value) for *_, value in value_combinations(subject, name, each))
         if name.startswith(VARIATION_PREFIX):
             return options[0]
         option = min(dict.fromkeys(options), key=lambda each: used[name, each] + random.random())
@@ -113,4 +122,4 @@ def _subject_dimensions(subject: str) -> tuple[set[Combination], set[str], set[s
         config = build_cluster({"subject": subject}, least_used).config
         kinds.update(each.kind for each in (*config.objects, *config.edits, *config.static_pods))
         clusters_without_new = clusters_without_new + 1 if len(values) == known else 0
-    return values, edited, possible_phases(kinds)
+    return _Dimensions(values, edited, possible_phases(kinds))

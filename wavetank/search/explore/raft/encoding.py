@@ -180,8 +180,8 @@ class GroupEncoding:
             if offset == SHARED_OFFSET:
                 twins.append((offset, self.rests(renaming(self.rests.values[number]))))
             elif offset == MONITORS_OFFSET:
-                known = self.renamings.known(renaming, self.monitors.values[number])
-                twins.append((offset, self.monitors(known)))
+                renamed = self.renamings.rename_values(renaming, self.monitors.values[number])
+                twins.append((offset, self.monitors(renamed)))
             elif owner in self.links:
                 link = renaming(owner, tuple[MemberId, MemberId])
                 queues = (self._queue_twins[queue][lane] for queue in self.backlog.values[number])
@@ -201,7 +201,7 @@ class GroupEncoding:
 
     def _weight(self, part: tuple[int, int]) -> int:
         offset, number = part
-        lanes = self.lanes.of(map(self._part_fingerprints.__getitem__, self._twins[part]))
+        lanes = self.lanes.pack(map(self._part_fingerprints.__getitem__, self._twins[part]))
         return (number << offset) + (lanes << self.end)
 
     def _fingerprint_of(self, part: tuple[int, int]) -> int:
