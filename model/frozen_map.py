@@ -252,7 +252,6 @@ def _from_sorted_entries[K, V](in_order: dict[K, V]) -> FrozenMap[K, V]:
 
 
 def _max_key(entries: Any) -> Any:
-    """Return the greatest key."""
     return next(reversed(entries))
 
 

@@ -115,7 +115,6 @@ _FAILURE_POLICY_ACTIONS = ("Count", "FailIndex", "FailJob", "Ignore")
 
 
 def _validate_success_policy(policy: UntypedFields, spec: JobSpec, path: str) -> Causes:
-    """Validate a Job's success policy."""
     if not policy.get("rules"):
         yield Cause(path, REQUIRED, "expected at least one rule")
     for number, rule in enumerate_list_field(policy, "rules"):
@@ -167,7 +166,6 @@ def _validate_succeeded_indexes(rule: UntypedFields, completions: int, path: str
 
 
 def _validate_pod_failure_policy(policy: UntypedFields, spec: JobSpec, path: str) -> Causes:
-    """Validate a Job's pod failure policy."""
     pod = spec.template.spec
     # None is allowed: a rule without a containerName applies to every container.
     container_names = (None, *(each.name for each in (*pod.containers, *pod.init_containers)))

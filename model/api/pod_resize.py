@@ -119,7 +119,6 @@ def _validate_same_containers(old_spec: PodSpec, spec: PodSpec) -> Causes:
 def _validate_pod_level_resize(
     old: ResourceRequirements | None, new: ResourceRequirements | None
 ) -> Causes:
-    """Validate a resize of pod-level resources."""
     if new is None:
         yield Cause("spec.resources", FORBIDDEN, "pod-level resources cannot be removed")
         return

@@ -168,7 +168,6 @@ def _validate_untyped_spec_fields(untyped: UntypedFields, path: str) -> Causes:
 
 
 def _validate_scheduling_gates(untyped: UntypedFields, path: str) -> Causes:
-    """Validate a pod's scheduling gates."""
     gates: set[str] = set()
     for number, gate in enumerate_list_field(untyped, "schedulingGates"):
         name = string_field(gate, "name")

@@ -275,7 +275,6 @@ def _validate_downward_api_file(value: UntypedFields, path: str) -> Causes:
 
 
 def _validate_file_path_and_mode(value: UntypedFields, path: str) -> Causes:
-    """Validate the path and the mode of a file in a volume."""
     yield from _format_validator("path", relative_path_error)(value, path)
     yield from _range_validator(0, 0o777, "mode")(value, path)
 
@@ -326,7 +325,6 @@ def _validate_dns_config(value: UntypedFields, path: str) -> Causes:
 
 
 def _validate_security_context(value: UntypedFields, path: str) -> Causes:
-    """Validate a container's security context."""
     yield from _USER_GROUP_ID_VALIDATOR(value, path)
     if value.get("privileged") is True and value.get("allowPrivilegeEscalation") is False:
         message = "cannot set `allowPrivilegeEscalation` to false and `privileged` to true"

@@ -45,9 +45,7 @@ from wavetank.model.semantic_types import Moment
 _SERVER_SET_METADATA = ("uid", "creationTimestamp", "generation", "managedFields")
 
 PRECONDITION_FIELDS = ("resourceVersion", "uid")
-"""The fields that make a patch from a stale copy fail. A creation ignores them (``Helper.Create``
-in cli-runtime/pkg/resource/helper.go).
-"""
+"""The fields that fail a stale patch, but no creation (``Helper.Create`` in cli-runtime)."""
 
 _UNTYPED_FIELD = openapi.FieldSchema("any")
 

@@ -103,7 +103,7 @@ class Counterexample:
 
     @property
     def disturbances(self) -> list[Any]:
-        """The faults or user operations of its timeline."""
+        """The faults or user operations of the counterexample's timeline."""
         return [each for _, each in self.timeline.disturbances]
 
     @cached_property

@@ -29,7 +29,7 @@ from wavetank.search.timelines.target import TimelineTarget, Violated
 
 @frozen
 class RunFailure:
-    """The ``target`` on which a timeline has violated a claim."""
+    """A failure of a :class:`ClusterClient`: the ``target`` on which a claim was violated."""
 
     target: TimelineTarget
 

@@ -18,9 +18,10 @@ from wavetank.search.lineage.search import MIN_DISTURBANCES, LineageSearch
 from wavetank.search.timelines.visits import SearchStage
 
 SHARE_OF_TRIPLES = 0.2
-"""The engine's share for sets of three. A test that allows larger ones has asked for them."""
+"""The ``Search.share`` of the larger sets if a test allows at most three disturbances."""
 
 SHARE_OF_LARGER_SETS = 0.7
+"""The ``Search.share`` of the larger sets if a test asks for more than three disturbances."""
 
 FIRST_SETS = 4
 """Number of sets that are played whatever they cost, because the first only find support."""
@@ -51,7 +52,7 @@ def add_larger_sets(client: Client[Any], order: SearchOrder[Any]) -> list[Lineag
 
 
 def add_larger_sets_to_summary(coverage: Coverage, searches: list[LineageSearch]) -> None:
-    """Say what those searches have played, once they have passed."""
+    """Add the sets that the searches beyond pairs have played to the summary of a pass."""
     titles = zip(("beyond pairs", "beyond pairs, with slow start-up"), searches, strict=False)
     coverage.lineage = tuple(f"{title}: {_describe(each)}" for title, each in titles if each.sets)
     sets = sum(each.sets for each in searches)

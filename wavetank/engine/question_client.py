@@ -47,11 +47,11 @@ from wavetank.search.assumptions.placement import WorstPlacements
 from wavetank.search.timelines.target import Violated
 
 UNLIMITED_STEPS = 10**9
-"""The step limit of each search. The limit that counts is shared by all questions of a Service."""
+"""No limit, in small steps, for each search. All questions of a Service share the real limit."""
 
 
 class ServiceSlice(NamedTuple):
-    """The ``setups`` of the slice of some Services.
+    """The part of a cluster that some Services depend on, with its ``setups``.
 
     - ``config``: its cluster, in which no pod has a node yet.
     - ``has_rivals``: other workloads may affect their backends, as by a preemption.

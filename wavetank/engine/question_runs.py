@@ -301,12 +301,12 @@ class OutageMeter(TimelineTarget):
         return not self.disturbances
 
     def finish(self, is_single: bool) -> None:
-        """A Service that is still down stays down."""
+        """Record that each Service that is still down stays down."""
         for each in self.outages.values():
             each.record(self.run, each.down_since is not None, inf)
 
     def timeline(self, assumptions: Assumptions) -> Timeline:
-        """Return what was played."""
+        """Return the timeline that was played."""
         disturbances = tuple((SchedulePoint(), each) for each in self.disturbances)
         return Timeline((), disturbances, self.order, assumptions)
 

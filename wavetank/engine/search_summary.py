@@ -32,7 +32,7 @@ _BRIEF_STAGES = {SearchStage.VARIATIONS: OTHER_TIMINGS, SearchStage.PAIRS: COMBI
 
 
 def scope_of(space: AssumptionSpace, order: SearchOrder[Any]) -> SearchScope:
-    """Return the short summary."""
+    """Return the phrases of the short summary: what was complete, sampled and not tried."""
     scope = SearchScope()
     played = order.coverage()
     slow_peers = sum(bool(each.slow_peer) for each in played)

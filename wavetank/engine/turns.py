@@ -26,25 +26,25 @@ from wavetank.engine.progress import showing_turn
 from wavetank.invariants.plurals import format_count
 
 BUDGET_BESIDE_CORE = 0.3
-"""The part of the budget that may be spent before the core has ended. Many samples extend a run of
-the core, and those of its last runs need budget too.
+"""The fraction of the budget that may be spent before the core has ended. Many samples extend a run
+of the core, and those of its last runs need budget too.
 """
 
 BUDGET_KEPT = 0.1
-"""The part that is kept for the background searches, some of which wait for the others to end."""
+"""The fraction of the budget that is kept for the background searches, some of which begin last."""
 
 PATIENCE = 0.1
-"""The part of all work so far for which a search may show nothing new until its price doubles."""
+"""The fraction of all work so far after which a search that shows nothing new pays double."""
 
 HEAD_START = 1_500
-"""The work, for each unit of its share, that the core does before the samples begin. Its failures
-have the simplest causes.
+"""The small steps that the core takes, for each unit of its share, before the samples begin. Its
+failures have the simplest causes.
 """
 
 
 @frozen
 class Played[F_co]:
-    """How a run has ended: its ``failure``, if any, and its ``work``, in small steps of a cluster.
+    """How a run has ended: its ``failure``, if any, and its ``work``, in small steps.
 
     ``shown`` has the situations that it has reached, or is None if its search records none. A batch
     that cannot be interrupted, such as one of Hypothesis, has several ``runs``.
@@ -75,10 +75,10 @@ class Search[F_co]:
 
     - ``offers``: yields None while it waits for another search. It is resumed after its last offer
       has been played or skipped, which may be never for a sample.
-    - ``share``: its weight among the searches. It is also the part of the budget at which its
+    - ``share``: its weight among the searches. It is also the fraction of the budget at which its
       samples end, so a search of little weight does not take all that the others leave.
-    - ``begins_after``: the work that a search with a share of 1 does before its first turn. With
-      infinity, it begins when no other search has a run left.
+    - ``begins_after``: the small steps that a search with a share of 1 takes before this one's
+      first turn. With infinity, it begins when no other search has a run left.
     """
 
     title: str
@@ -120,6 +120,10 @@ class _Record:
 
 class Engine:
     """Plays searches, whose samples share a ``budget`` of work. ``patience`` scales ``PATIENCE``.
+
+    The unit of work is the *small step*: one checked transition of a cluster, such as a delivered
+    event or a controller's request. A compound action has many. All other effort, such as a cached
+    step or a client library's computation, is charged as the small steps that would take as long.
 
     The ``background`` searches take turns with all others. They report a failure by raising it.
     """
@@ -172,21 +176,28 @@ class Engine:
             yield account.turn_after(work + earlier * price), offer.is_core, run
 
     def _next_account(self, searches: Sequence[Search[Any]]) -> _Account | None:
+        """Return the account whose turn it is, or None if none of ``searches`` may play."""
         own = [self._account_of(each) for each in searches]
         self._active = list(dict.fromkeys(map(self._account_of, (*self._background, *searches))))
         budget = self._budget
         if self._background and searches is not self._background:
             budget *= 1 - BUDGET_KEPT
-        if any(self._may_play(each, self._sampled < budget) for each in own):
-            work = self._record.mean_work
-            in_turn = sorted(self._active, key=lambda each: each.turn_after(work))
-            has_early_budget = self._sampled < BUDGET_BESIDE_CORE * self._budget
-            for account in in_turn:
-                is_last = account.search.begins_after == inf
-                if not is_last and self._may_play(account, has_early_budget):
-                    return account
-            return next(each for each in in_turn if self._may_play(each, self._sampled < budget))
-        return None if len(own) == len(searches) else self._next_account(searches)
+        if any(self._may_play(account, self._sampled < budget) for account in own):
+            return self._first_in_turn(budget)
+        has_grown = len(searches) != len(own)  # a search may add others when asked for an offer
+        return self._next_account(searches) if has_grown else None
+
+    def _first_in_turn(self, budget: float) -> _Account:
+        """Return the active account that may play, and has used the least of its share."""
+        work = self._record.mean_work
+        in_turn = sorted(self._active, key=lambda account: account.turn_after(work))
+        has_budget_beside_core = self._sampled < BUDGET_BESIDE_CORE * self._budget
+        for account in in_turn:
+            begins_last = account.search.begins_after == inf
+            if not begins_last and self._may_play(account, has_budget_beside_core):
+                return account
+        # The core has nothing to play, so the rest of the budget and the last searches are free.
+        return next(each for each in in_turn if self._may_play(each, self._sampled < budget))
 
     def _account_of(self, search: Search[Any]) -> _Account:
         if search not in self._accounts:

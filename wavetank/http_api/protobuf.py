@@ -58,7 +58,6 @@ def _struct_table() -> Mapping[str, str]:
 
 @cache
 def _fields_by_number(name: str) -> Mapping[int, ProtobufField]:
-    """Return a struct's fields by field number."""
     by_number = {}
     for text in _struct_table()[name].split():
         parts = _FIELD_TABLE_ENTRY.match(text)

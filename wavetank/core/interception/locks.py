@@ -178,7 +178,7 @@ def _real_method(lock: object, name: str) -> Any:
 def _forwarded_to_lock(name: str) -> property:
     """Return a property that looks up a method of a ``Condition``'s lock at each use.
 
-    A ``Condition`` binds them when it is created, and keeps the real ones for after the simulation.
+    A ``Condition`` binds them when it is created. It keeps the real ones for after the simulation.
     """
     fallback: Any = vars(threading.Condition).get(name)
 

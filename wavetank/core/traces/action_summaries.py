@@ -19,7 +19,7 @@ _SOURCES: dict[type, tuple[str, str]] = {
     DeleteMatching: ("deletions", "deletion"),
     SendRequest: ("requests", "request"),
 }
-"""The list of ``KubeConfig`` that has an action's request, and the action's index into it."""
+"""For each action class, the ``KubeConfig`` field with its requests, and its index field."""
 
 
 def has_summary(action: Any) -> bool:
@@ -36,5 +36,5 @@ def summary_in(config: Any, action: Any) -> str:
 
 
 def without_summary(action: Any) -> Any:
-    """Return an action with only what the configuration does not have too."""
+    """Return the action with an empty summary, which the configuration can restore."""
     return evolve(action, summary="") if has_summary(action) else action

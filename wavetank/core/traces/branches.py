@@ -1,8 +1,4 @@
-"""What a saved branch of the viewer has left unchecked.
-
-A branch without a violation has the verdict ``held``, which is true only of the invariants that the
-viewer has evaluated. Its ``made_by`` names the others, so that it is not taken for a pass.
-"""
+"""Names the checks that a branch, a run changed and saved in the viewer, has left out."""
 
 from __future__ import annotations
 
@@ -63,7 +59,7 @@ def with_unchecked(branch: Trace, tests: Iterable[str], unconverged: Iterable[st
 
 
 def tests_left_out(trace: Trace) -> dict[str, str]:
-    """Return the checks of a saved branch that no further step makes up for, with the reason."""
+    """Return the tests' checks that a saved branch has not run, each with the reason."""
     is_saved_branch = trace.driver == BRANCH_DRIVER and bool(trace.made_by)
     if is_saved_branch and trace.verdict == "held" and _TESTS_KEY not in trace.made_by:
         return {_UNKNOWN_NAME: "The release that saved the branch did not record what it checked."}

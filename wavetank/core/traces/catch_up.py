@@ -26,7 +26,7 @@ MAX_REPEATED_STEPS = 20
 
 
 def traces_with_added_work(trace: Trace) -> Iterator[Trace]:
-    """Yield variants of a cluster's trace, without digests.
+    """Yield copies of a cluster's trace with added fault-free steps, and without digests.
 
     A race does not survive much added work, so the later ones add only one event or request.
     """

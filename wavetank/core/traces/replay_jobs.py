@@ -1,4 +1,4 @@
-"""What ``wavetank replay`` and ``shrink`` ask of a pytest session, and what they get back."""
+"""The requests of ``wavetank replay`` and ``shrink`` to a pytest session, and their results."""
 
 from __future__ import annotations
 
@@ -26,11 +26,7 @@ class Replayed:
 
 @frozen(eq=False)
 class ReplayJob:
-    """Replay ``traces`` through their tests, which must be in ``test_files``.
-
-    The command passes it to ``pytest.main`` as a plugin, and the session adds the ``outcomes``.
-    A trace gets none if its test turns out to run the machine by other means than a ``TestCase``.
-    """
+    """A request to replay ``traces`` through their tests, which must be in ``test_files``."""
 
     traces: tuple[Path, ...]
     test_files: tuple[Path, ...]

@@ -35,7 +35,7 @@ class SavedTest:
 
     @property
     def field(self) -> str:
-        """The field of the trace's file that has the ID."""
+        """The field of the trace's file that has the test's pytest ID."""
         return "machine.test" if self.kind is KindOfTest.PLAIN else "machine.saved_by"
 
 

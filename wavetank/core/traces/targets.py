@@ -29,7 +29,7 @@ _TARGET_FIELDS = frozenset(
 
 @frozen(eq=False)
 class Candidate[S]:
-    """The ``steps`` of a trace after some ``changes``, each of which is a sentence.
+    """A trace's ``steps`` with other targets. Each of the ``changes`` is a sentence.
 
     - ``position``: where the last change is. Further ones come later, so no run is repeated.
     - ``assumed``: a description of the run's durations and placement.
@@ -52,7 +52,7 @@ class Candidate[S]:
 
 @frozen
 class TargetSearch[S, F]:
-    """The number of ``runs``, and the candidate that was ``found`` to fail, with its failure."""
+    """The result of :func:`search_targets`: its ``runs``, and the failing candidate ``found``."""
 
     runs: int
     found: tuple[Candidate[S], F] | None = None

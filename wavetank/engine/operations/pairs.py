@@ -37,10 +37,10 @@ from wavetank.search.timelines.visits import SearchStage
 EXPECTATIONS = (service_keeps_ready_pod_during_operations, workload_reaches_desired_ready_pods)
 
 STEPS_PER_POD = 530
-"""The budget for each pod and node of a cluster, below which a subject is played on its own."""
+"""The small steps of budget for each pod and node, below which a subject is played on its own."""
 
 CRON_JOB_STEP_SHARE = 0.5
-"""The share of the remaining budget for which CronJobs may run before an operation."""
+"""The fraction of the remaining small steps for which CronJobs may run before an operation."""
 
 
 @frozen

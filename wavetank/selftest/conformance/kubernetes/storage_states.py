@@ -145,7 +145,6 @@ _OUTCOME_BY_STATUS_CODE = {400: "refused", 404: "not found", 422: "invalid"}
 
 
 def _classify_write_outcome(exchange: Exchange) -> Iterator[str]:
-    """Yield the outcome of a write."""
     code = exchange.code
     answer = exchange.answer
     reason = answer.get("reason") if isinstance(answer, dict) else None
@@ -168,7 +167,6 @@ def _classify_write_outcome(exchange: Exchange) -> Iterator[str]:
 
 
 def _preconditions_of(exchange: Exchange) -> Mapping[str, Any]:
-    """Return the preconditions of a write."""
     if exchange.verb == "update":
         return _object_in(exchange.body, "metadata")
     if exchange.verb == "patch":  # a UID in a patch is an invalid change, not a precondition

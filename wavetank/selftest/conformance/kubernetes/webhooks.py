@@ -19,9 +19,7 @@ from wavetank.model.frozen_map import FrozenMap
 
 @frozen
 class CallRecordingWebhook:
-    """A webhook that appends its ``name`` and the request's attributes to an annotation, to show
-    the order and the repetition of calls.
-    """
+    """A webhook that appends its ``name`` and the request to an annotation, to show each call."""
 
     name: str
 
