@@ -12,7 +12,6 @@ from hypothesis.errors import InvalidDefinition
 from hypothesis.strategies import SearchStrategy
 
 from wavetank.core.errors import BadInput, did_you_mean
-from wavetank.core.modules.extras import has_extra
 from wavetank.stateful.base import MachineClass, ModelMachine
 from wavetank.stateful.claims.claims import Claim
 from wavetank.stateful.functions.claims import KnownClaims
@@ -140,7 +139,7 @@ def _as_methods(base: MachineClass) -> dict[str, Any]:
 def _has_servers(machine: MachineClass) -> bool:
     """A search would otherwise start again at the first request, in the middle of a fixture."""
     has_url = hasattr(machine, "api_url") or hasattr(machine, "etcd_url")
-    return has_url and machine.model != NetworkMachine.model and has_extra("libraries")
+    return has_url and machine.model != NetworkMachine.model
 
 
 def _rule_keyword(argument: str) -> str:
