@@ -9,10 +9,10 @@ import pytest
 from tests.support.paths import TESTS
 
 FILES = {
-    "test_import.py": "import sys\nsys.modules['h11'] = None\nimport h11\n",
+    "test_import.py": "import sys\nsys.modules['trustme'] = None\nimport trustme\n",
     "test_call.py": (
         "from wavetank.core.modules.extras import require_package\n"
-        "def test_guard(): require_package('serve', 'h11')\n"
+        "def test_guard(): require_package('--tls', 'trustme')\n"
         "def test_mistake(): import misspelled\n"
     ),
 }

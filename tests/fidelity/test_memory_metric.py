@@ -9,6 +9,7 @@ import json
 import pytest
 
 from tests.fidelity.objects import manifest, workload
+from wavetank.programs.kubernetes.metrics import serve_metrics
 from wavetank import Behaviour, InvariantViolation
 from wavetank.core.defects.bank import defect_named, put_back
 
@@ -136,13 +137,12 @@ def test_the_pods_of_a_partitioned_node_have_no_metric(start):
 
 
 def test_a_real_autoscaler_is_served_the_same_memory(start):
-    metrics = pytest.importorskip("wavetank.programs.kubernetes.metrics", reason="pip install h11")
     objects = web(container("proxy")), autoscaler(metric(), metric("cpu"))
     cluster = start(*objects, behaviours=using(app="1Ki", proxy="2Ki"))
 
     def served():
         path = "/apis/metrics.k8s.io/v1beta1/namespaces/default/pods?labelSelector=app%3Dweb"
-        pod, _ = json.loads(metrics.serve_metrics(cluster.state, path).content)["items"]
+        pod, _ = json.loads(serve_metrics(cluster.state, path).content)["items"]
         return {each["name"]: each["usage"] for each in pod["containers"]}
 
     assert served() == {"app": {"memory": "1024000m"}, "proxy": {"memory": "2048000m"}}

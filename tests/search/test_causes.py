@@ -90,7 +90,6 @@ def test_an_invariant_of_raft_inputs_has_a_symptom():
 def test_alarms_of_real_components_are_grouped_by_symptom_component_and_release(
     wording, monkeypatch
 ):
-    pytest.importorskip("h11", reason="pip install h11")
     from wavetank.programs.kubernetes import causes
 
     monkeypatch.setattr(causes, "known_bug_of", lambda run: "")
@@ -143,7 +142,6 @@ def test_a_step_that_raises_is_distinguished_by_the_exception_and_not_by_its_tex
 
 
 def test_a_panic_is_located_in_the_first_function_outside_the_runtime():
-    pytest.importorskip("h11", reason="pip install h11")
     from wavetank.programs.kubernetes.component import _panicking_function
 
     stack_trace = """

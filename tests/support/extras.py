@@ -17,7 +17,6 @@ PACKAGES_OF_EXTRAS = frozenset(
         "google",
         "grimp",
         "grpc",
-        "h11",
         "importlinter",
         "itf_py",
         "kopf",

@@ -8,14 +8,11 @@ from wavetank.core.models import model_named
 from wavetank.invariants.kube.policy.resource_quotas import find_quota_status_errors
 from wavetank.model.api.object_codec import decode_object
 from wavetank.model.assembled.fair_round import run_fair_round
-from wavetank.search.generation.clusters import build_cluster
-
-pytest.importorskip("h11", reason="pip install h11")
-
 from wavetank.programs.kubernetes.cluster import config_with_real_components
 from wavetank.programs.kubernetes.discovery import NAMESPACE_CONTROLLER, kinds_of_process
 from wavetank.programs.kubernetes.metrics import serve_metrics
 from wavetank.programs.kubernetes.programs import NODE_LIFECYCLE
+from wavetank.search.generation.clusters import build_cluster
 
 KUBE = model_named("kube")
 

@@ -3,13 +3,9 @@
 from pathlib import Path
 from textwrap import dedent
 
-import pytest
 from attrs import evolve
 
 from tests.support.paths import ROOT
-
-pytest.importorskip("h11", reason="pip install h11")
-
 from wavetank.programs.operators.hunt import OperatorHunt
 from wavetank.programs.operators.installation import load_operator_cluster
 from wavetank.programs.operators.plan import OperatorPlan

@@ -10,8 +10,6 @@ from types import SimpleNamespace
 
 import pytest
 
-pytest.importorskip("h11", reason="pip install h11")
-
 from tests.programs.operators.process.test_clock import URL
 from tests.programs.operators.process.test_process_hunt import KILL, hunt_for, run_creation_scenario
 from tests.support.clock import eventually
