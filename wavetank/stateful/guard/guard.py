@@ -32,11 +32,17 @@ from wavetank.stateful.runtime.run_status import RunPhase
 from wavetank.stateful.uses import Use
 
 if TYPE_CHECKING:
+    from wavetank.stateful.calls.rule_run import RuleRun
     from wavetank.stateful.execution.execution import Execution
 
 _BEFORE_SERVED_CLUSTER = (
     "this client was configured while the served cluster was not the default one; "
     "create it in the test, or in a fixture that takes tank_cluster"
+)
+
+_FORKED_REQUEST = (
+    "a child process has sent a request to the simulated server, which answers only the test's "
+    "own process; run the child's code in a thread, or test it with the fixture tank_cluster"
 )
 
 ON_PURPOSE = (
@@ -151,6 +157,7 @@ class Guard:
         if not (execution and rule_run and rule_run.is_procedure):
             has_served = is_served(os.environ.get("KUBECONFIG", ""))
             self.refuse(_BEFORE_SERVED_CLUSTER if has_served else OUTSIDE_PROCEDURE)
+        refuse_request_of_fork(rule_run)
         if execution.setup.has_address or not _is_in_own_code():
             self.refuse(STRAY_REQUEST)
         if execution.options.model == "raft":
@@ -249,6 +256,15 @@ class Guard:
         refusal = self._refusal
         self._refusal = None
         return refusal
+
+
+def refuse_request_of_fork(rule_run: RuleRun) -> None:
+    """End the test if the caller is a fork, whose request would reach a copy of the cluster."""
+    __tracebackhide__ = True
+    if rule_run.runtime is not None and rule_run.runtime.is_in_fork:
+        problem = rule_run.runtime.users_line() + _FORKED_REQUEST
+        tell_parent(problem)
+        rule_run.stop(NotSimulated(problem))
 
 
 def running_rule(thread: int | None = None) -> Execution[Any] | None:

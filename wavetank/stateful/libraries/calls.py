@@ -19,6 +19,7 @@ from wavetank.stateful.clients.network import (
     falls_silent,
 )
 from wavetank.stateful.execution.execution import Execution
+from wavetank.stateful.guard.guard import refuse_request_of_fork
 from wavetank.stateful.libraries.own_checks import cached_own_checks
 from wavetank.stateful.pass_warnings import NO_ACCEPTED_REQUEST, Unreached, is_plain_test
 from wavetank.stateful.runtime.callers import NotSimulated
@@ -66,6 +67,7 @@ class Calls:
         self, name: str, target: str, contents: str, *, is_read: bool
     ) -> Iterator[CallRecord]:
         __tracebackhide__ = True
+        refuse_request_of_fork(self._rule_run)
         call_name = CallName(f"{name}({target})", (target,))
         is_spared = is_read and self._is_own_check()
         with (
