@@ -9,9 +9,9 @@ import json
 import pytest
 
 from tests.fidelity.objects import manifest, workload
-from wavetank.programs.kubernetes.metrics import serve_metrics
 from wavetank import Behaviour, InvariantViolation
 from wavetank.core.defects.bank import defect_named, put_back
+from wavetank.programs.kubernetes.metrics import serve_metrics
 
 pytestmark = pytest.mark.slow
 

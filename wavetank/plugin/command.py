@@ -1,4 +1,4 @@
-"""The pytest plugin that carries out a ``ReplayJob`` of ``wavetank replay`` or ``shrink``.
+"""The pytest plugin that carries out a ``ReplayJob`` of ``replay``, ``shrink`` or ``confirm``.
 
 The project's configuration applies, since its tests may need an import mode or their own options.
 Those that select, distribute, repeat or report tests do not.
@@ -152,6 +152,8 @@ class _Session:
     def _replay_on(self, machine: MachineClass, trace: Trace, test: pytest.Function) -> Replayed:
         with only_needed_controllers(trace):
             result = replay(trace, machine)
+            if confirm := self._job.confirm:
+                return Replayed(trace, result, confirmation=confirm(trace, machine=machine))
             if not self._job.shrinks:
                 return Replayed(trace, result, replay_without_defect(trace, machine))
             if result.outcome != "same" or result.is_extended:

@@ -1,8 +1,10 @@
-"""What ``wavetank replay`` and ``shrink`` ask of a pytest session, and what they get back."""
+"""What ``replay``, ``shrink`` and ``confirm`` ask of a pytest session, and what they get back."""
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from pathlib import Path
+from typing import Any
 
 from attrs import field, frozen
 
@@ -16,12 +18,14 @@ class Replayed:
 
     - ``without_defect``: the result without the trace's injected bug, if it has one.
     - ``shrunk``: its shortest form, if the job asks for that and the trace still fails.
+    - ``confirmation``: what the job's ``confirm`` has returned.
     """
 
     trace: Trace
     result: ReplayResult
     without_defect: ReplayResult | None = None
     shrunk: Trace | None = None
+    confirmation: Any = None
 
 
 @frozen(eq=False)
@@ -30,9 +34,11 @@ class ReplayJob:
 
     The command passes it to ``pytest.main`` as a plugin, and the session adds the ``outcomes``.
     A trace gets none if its test turns out to run the machine by other means than a ``TestCase``.
+    ``confirm`` is called with each trace, and with the ``machine`` that its test provides.
     """
 
     traces: tuple[Path, ...]
     test_files: tuple[Path, ...]
     shrinks: bool
+    confirm: Callable[..., object] | None = None
     outcomes: dict[Path, Replayed | BaseException] = field(factory=dict)

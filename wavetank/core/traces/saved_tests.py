@@ -22,11 +22,16 @@ class KindOfTest(Enum):
 
 @frozen
 class SavedTest:
-    """The test that has saved a trace. ``machine_file`` defines the class that the test ran."""
+    """The test that has saved a trace.
+
+    - ``machine_file``: the file that defines the class that the test ran.
+    - ``checks_function``: whether the trace fails a claim or an assertion of a test function.
+    """
 
     kind: KindOfTest
     nodeid: str
     machine_file: str
+    checks_function: bool = False
 
     @property
     def file(self) -> PurePosixPath:
@@ -49,7 +54,7 @@ def saved_test(record: MachineRecord | None, driver: str) -> SavedTest | None:
     if record.test:
         return SavedTest(KindOfTest.PLAIN, record.test, record.file)
     if driver == FUNCTION_DRIVER:
-        return SavedTest(KindOfTest.FUNCTION, record.saved_by, record.file)
+        return SavedTest(KindOfTest.FUNCTION, record.saved_by, record.file, record.is_own_check)
     if record.needs_test and record.saved_by.endswith("::runTest"):
         return SavedTest(KindOfTest.TEST_CASE, record.saved_by, record.file)
     return None

@@ -44,6 +44,7 @@ from wavetank.programs.kubernetes.releases import KubernetesRelease
 from wavetank.programs.kubernetes.replay_plan import RealReplayPlan, plan_real_replay
 from wavetank.programs.kubernetes.trials import Trial, run_trial
 from wavetank.programs.kubernetes.turns import TurnBasedRealRun
+from wavetank.stateful.base import MachineClass
 
 TIE_BREAK_PASSES = 4
 """How often a repeat tries the schedules with a real scheduler, which breaks ties at random."""
@@ -107,13 +108,15 @@ def confirm(
     *,
     components: Sequence[str] = (),
     repeats: int = DEFAULT_REPEATS,
+    machine: MachineClass | None = None,
 ) -> Confirmation:
     """Re-enact a trace. Each repeat is a control run, and then schedules until one shows it.
 
     ``components`` are made real; by default, those that have a part in the trace. If no run
-    shows it, a trace that can be shrunk further is tried in its shorter form too.
+    shows it, a trace that can be shrunk further is tried in its shorter form too. ``machine``
+    is the class that the trace's test provides, if the trace needs its test.
     """
-    result = _confirm_steps(trace, release, components, repeats)
+    result = _confirm_steps(trace, release, components, repeats, machine)
     if result.verdict is not ConfirmationVerdict.NOT_REPRODUCED:
         return result
     if (short := _shrunk_further(trace)) is not None:
@@ -131,12 +134,16 @@ def confirm(
 
 
 def _confirm_steps(
-    trace: Trace, release: KubernetesRelease, components: Sequence[str], repeats: int
+    trace: Trace,
+    release: KubernetesRelease,
+    components: Sequence[str],
+    repeats: int,
+    machine: MachineClass | None = None,
 ) -> Confirmation:
     claim = None
     try:
         with only_needed_controllers(trace):
-            claim = plan_real_replay(trace, components)
+            claim = plan_real_replay(trace, components, machine)
             return _ConfirmationRunner(claim, release).judge(repeats)
     except CannotJudge as error:
         real = claim.components if claim else ()
@@ -302,7 +309,7 @@ class _ConfirmationRunner:
             is_early = bool(run.findings)
             actor = RealComponentReplay(run, claim.last, schedule, control)
             if claim.trace.is_own_check:
-                evidence = replay_on_machine(claim.trace, claim.steps, run, actor, control)
+                evidence = replay_on_machine(claim, run, actor, control)
             else:
                 evidence = self._enact(run, actor, is_liveness)
         self._why_real_time = self._why_real_time or run.why_real_time

@@ -2,20 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from typing import Any
 
 from wavetank.core.runs.run import Run
 from wavetank.core.traces.disturbances import is_disturbance
-from wavetank.core.traces.replay import ReplayStep, machine_of
-from wavetank.core.traces.trace import Trace
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.interface import Action, Row
 from wavetank.programs.kubernetes.component import CannotJudge
 from wavetank.programs.kubernetes.recovery import run_recovery_phase
 from wavetank.programs.kubernetes.reenactment import ControlRunMode, RealComponentReplay
+from wavetank.programs.kubernetes.replay_plan import RealReplayPlan
 from wavetank.programs.kubernetes.turns import TurnBasedRealRun
 from wavetank.stateful.calls.failure_kinds import InvalidScript
+from wavetank.stateful.context.current_test import cluster_of_trace
 from wavetank.stateful.execution.direct_calls import repeat_call_if_enabled
 from wavetank.stateful.execution.scripts import RuleInvocation
 from wavetank.stateful.execution.step_runners import UncachedStepRunner
@@ -79,8 +79,7 @@ class RealComponentTurns(UncachedStepRunner):
 
 
 def replay_on_machine(
-    trace: Trace,
-    steps: Sequence[ReplayStep],
+    plan: RealReplayPlan,
     run: TurnBasedRealRun,
     actor: RealComponentReplay,
     control: ControlRunMode | None,
@@ -89,9 +88,12 @@ def replay_on_machine(
 
     The machine's rules are called again, and its invariants are checked after every other step.
     A control run without user operations calls only the initializers and the rule that failed.
+    A test function makes its claims itself, so every run calls the function.
     """
+    trace = plan.trace
+    steps = plan.steps
     record = trace.machine
-    machine_class = machine_of(trace)
+    machine_class: Any = plan.machine
     assert record is not None
 
     def enact() -> tuple[str, ...]:
@@ -107,6 +109,8 @@ def replay_on_machine(
         machine = new_machine_instance(machine_class, turns := RealComponentTurns(run, control))
         execution = machine._wavetank
         needed = {trace.invariant, *execution.definitions.initializers}
+        if trace.is_of_function:
+            needed.update(call.rule for call in calls)
 
         def check(before: ControlPlane, action: Action) -> None:
             if not execution.is_in_user_call:
@@ -147,6 +151,7 @@ def replay_on_machine(
         return failure_evidence(failure)
 
     try:
-        return run_in_hypothesis_test(enact)
+        with cluster_of_trace(machine_class, trace):
+            return run_in_hypothesis_test(enact)
     except InvalidScript as error:
         raise CannotJudge(f"{record.name} cannot repeat the trace: {error}") from None

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING, Any
 
 from attrs import frozen
 
@@ -20,6 +21,7 @@ from wavetank.core.traces.trace import Trace
 from wavetank.invariants.applicability import can_check_real_components, components_checked_by
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, Level
+from wavetank.model.cluster.clients import Call
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.controller_registry import component_name_of
@@ -31,12 +33,14 @@ from wavetank.programs.kubernetes.component import CannotJudge
 from wavetank.programs.kubernetes.programs import PROGRAMS
 from wavetank.programs.kubernetes.reenactment import process_of
 
+if TYPE_CHECKING:
+    from wavetank.stateful.base import MachineClass
+
 _UNSUPPORTED_MODEL_REASONS = {
     "full": "real components need the store of the kube model, not a replicated etcd",
     "network": "real components run only in the kube model",
     "raft": "it has no Kubernetes components; `wavetank live` tests a real etcd",
     "etcd": "it has no Kubernetes components; `wavetank live` tests a real etcd",
-    "served": "its requests came from an external client",
 }
 _REPLACEABLE_MODULE_PREFIXES = tuple(
     f"wavetank.model.{e}." for e in ("controllers", "scheduler", "client")
@@ -51,6 +55,7 @@ class RealReplayPlan:
     - ``bug``: its injected bug, which only the model's runs get.
     - ``invariant``: the public invariant that decides, or None if only the outcome can.
     - ``components``: those that will be real.
+    - ``machine``: the class that checks the user's own claim or assertion, if the trace has one.
     """
 
     trace: Trace
@@ -60,6 +65,7 @@ class RealReplayPlan:
     bug: Defect | None
     invariant: Invariant | None
     components: tuple[str, ...]
+    machine: MachineClass | None = None
 
     @property
     def last(self) -> ControlPlane:
@@ -69,22 +75,23 @@ class RealReplayPlan:
         )
 
 
-def plan_real_replay(trace: Trace, components: Sequence[str] = ()) -> RealReplayPlan:
-    """Return a trace's claim.
+def plan_real_replay(
+    trace: Trace, components: Sequence[str] = (), machine: MachineClass | None = None
+) -> RealReplayPlan:
+    """Return a trace's claim. The trace of a test function needs the ``machine`` of that test.
 
     Raises ``CannotJudge``, or ``BadInput`` for wrong ``components``.
     """
     model = model_named(trace.model)
     defect = defect_of(trace)
-    if model.config is not KubeConfig or trace.model.startswith("served"):
-        why = _UNSUPPORTED_MODEL_REASONS.get(
-            trace.model.partition("-")[0], "it is not a Kubernetes model"
-        )
-        raise CannotJudge(f"it is a trace of the {trace.model} model: {why}")
+    if why := _why_unsupported(trace, model):
+        raise CannotJudge(why)
     if trace.verdict == "held":
         raise CannotJudge("the trace has no violation")
-    if trace.is_own_check and trace.invariant not in machine_of(trace).own_names():
-        raise CannotJudge(f"its machine has no invariant or rule {trace.invariant!r} any more")
+    if trace.is_own_check and machine is None:
+        machine = machine_of(trace)
+        if trace.invariant not in machine.own_names():
+            raise CannotJudge(f"its machine has no invariant or rule {trace.invariant!r} any more")
     bug = None if isinstance(defect, Anomaly) else defect
     modules = [e.module for e in bug.replaces] + [e.module for e in bug.edits] if bug else []
     if bug and not any(each.startswith(_REPLACEABLE_MODULE_PREFIXES) for each in modules):
@@ -105,7 +112,26 @@ def plan_real_replay(trace: Trace, components: Sequence[str] = ()) -> RealReplay
             is_public = own.is_public and can_check_real_components(own)
         decides = own if is_public else _violated_guarantee(trace, model)
         chosen = _choose_components(trace, model, decides or own, moments, components)
-    return RealReplayPlan(trace, model, tuple(steps), trace.config.warm_up, bug, decides, chosen)
+    return RealReplayPlan(
+        trace, model, tuple(steps), trace.config.warm_up, bug, decides, chosen, machine
+    )
+
+
+def _why_unsupported(trace: Trace, model: Model[Any]) -> str:
+    """Return why real components can take no part in a trace's run, or ""."""
+    if model.config is not KubeConfig:
+        name = trace.model.removeprefix("served-")
+        why = _UNSUPPORTED_MODEL_REASONS.get(name, "it is not a Kubernetes model")
+        return f"it is a trace of the {trace.model} model: {why}"
+    if trace.model == "served" and trace.machine is None:
+        return "it is a trace of the served model: its requests came from an external client"
+    if request := next((each for each in trace.actions if isinstance(each, Call)), None):
+        path = request.path.partition("?")[0]
+        return (
+            f"its test has sent a request with a client library ({request.method} {path}); "
+            "write the test with kubectl and state in place of the library"
+        )
+    return ""
 
 
 def _violated_guarantee(trace: Trace, model: Model[ControlPlane]) -> Invariant | None:
