@@ -54,6 +54,22 @@ def test_a_claim_is_confirmed_by_pytest_and_by_the_command(tmp_path, monkeypatch
     assert (done.returncode, "confirmed on Kubernetes" in done.stdout) == (1, True), done
 
 
+def test_an_injected_deletion_finds_the_pod_of_a_real_controller(tmp_path, monkeypatch, wavetank):
+    source = f"""
+        MANIFESTS = {str(ROOT / "examples/shop/k8s")!r}
+
+        @pytest.mark.tank(manifests=MANIFESTS, user_operations=["delete_pod"])
+        def test_heals(tank):
+            tank.claim(lambda state: len(state.ready_pods("web")) >= 2, within=1)
+    """
+    options = "--real", str(require_control_plane()), "--components", "replicaset-controller"
+    run_project(tmp_path, source)
+    monkeypatch.chdir(tmp_path)
+    (trace,) = tmp_path.glob("traces/*.json")
+    done = wavetank("confirm", str(trace), "--with", "test_project.py", "--repeats", "1", *options)
+    assert (done.returncode, "confirmed on Kubernetes" in done.stdout) == (1, True), done
+
+
 def test_a_trace_with_the_request_of_a_library_is_not_judged(tmp_path):
     source = """
         from urllib.request import urlopen

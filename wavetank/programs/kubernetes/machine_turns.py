@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
+from attrs import evolve
+
 from wavetank.core.runs.run import Run
 from wavetank.core.traces.disturbances import is_disturbance
 from wavetank.model.cluster.cluster import ControlPlane
@@ -132,7 +134,9 @@ def replay_on_machine(
                     run.start_all_programs()
                 turns.update(execution.run)
                 if control is not ControlRunMode.OPERATIONS or call.rule in needed:
-                    repeat_call_if_enabled(machine, call)
+                    present = steps[span.start].before if span.start < len(steps) else plan.last
+                    inside = tuple(actor.renamed_injection(each, present) for each in call.inside)
+                    repeat_call_if_enabled(machine, evolve(call, inside=inside))
                 position = span.stop
             for step in steps[position : record.stop]:
                 actor.take(step)
