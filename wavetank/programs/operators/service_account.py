@@ -18,6 +18,6 @@ def service_account_token() -> bytes:
 
 
 def service_account_contents(namespace: str) -> dict[str, bytes]:
-    """Return the content of each file. Without trustme, ``ca.crt`` is empty."""
-    authority = certificates.ca_certificate_pem() if certificates.can_issue_certificates() else b""
+    """Return the content of each file."""
+    authority = certificates.ca_certificate_pem()
     return {"token": service_account_token(), "ca.crt": authority, "namespace": namespace.encode()}

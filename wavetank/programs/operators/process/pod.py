@@ -108,7 +108,6 @@ class OperatorPod:
         self._blocked_ports: set[int] = set()
         self.on_start: Callable[[Sequence[str]], None] = lambda taken: None
         self.namespaces = LinuxNamespaces()
-        self._is_in_cluster = self.namespaces.is_isolated and certificates.can_issue_certificates()
         is_isolated = self.namespaces.is_isolated
         with self.namespaces.entered():
             self.listener = HttpListener(
@@ -144,7 +143,7 @@ class OperatorPod:
             arguments = list(self._without_namespaces(arguments))
             variables = {name: self._relocated(value) for name, value in variables.items()}
         self.on_start(list(self._describe(container, arguments, variables)))
-        if self._is_in_cluster:
+        if self.namespaces.is_isolated:
             port = self.listener.url.rpartition(":")[2]
             variables |= {"KUBERNETES_SERVICE_HOST": HOST, "KUBERNETES_SERVICE_PORT": port}
         variables[_ACCOUNT_VARIABLE] = str(self._source(SERVICE_ACCOUNT_DIR))

@@ -14,7 +14,6 @@ from wavetank.core.platforms import require_posix
 from wavetank.core.processes.watchdog import guarded_temp_folder
 from wavetank.programs.operators.interface import OperatorExitError, OperatorRun, OperatorRunner
 from wavetank.programs.operators.mock_skeleton import noting_mock_skeleton
-from wavetank.programs.operators.process.certificates import can_issue_certificates
 from wavetank.programs.operators.process.process_run import ProcessRun, WaitTimeouts
 from wavetank.programs.operators.process.simulated_time import SimulatedTimeSimulation
 from wavetank.programs.operators.process.simulation import ProcessSimulation
@@ -122,11 +121,7 @@ class ProcessRunner(OperatorRunner):
 
     def _may_need_tls(self, simulation: ProcessRun) -> bool:
         """Return whether the first run may have failed because a client refuses plain HTTP."""
-        if (
-            self._has_run
-            or self._needs_tls
-            or not (self.why_real_time and can_issue_certificates())
-        ):
+        if self._has_run or self._needs_tls or not self.why_real_time:
             return False
         return bool(_TLS_ERROR_PATTERN.search(simulation.process.log_from(0)))
 
