@@ -6,7 +6,6 @@ fixtures that no wavetank test uses. A session without a wavetank test installs 
 
 from __future__ import annotations
 
-import gc
 import os
 import sys
 from collections import defaultdict
@@ -21,9 +20,9 @@ import pytest
 
 from wavetank.plugin import private_api
 from wavetank.plugin.item_kinds import CLUSTER_FIXTURES, uses_wavetank
+from wavetank.plugin.older_heap import HeapCollector
 from wavetank.plugin.tank_fixture import is_searched
-lazy from wavetank.core.older_heap import OLDER_HEAP
-lazy from wavetank.stateful.calls.concurrency.finalizers import finalize_older_objects
+lazy from wavetank.stateful.calls.concurrency.finalizers import finalize_skipped_objects
 lazy from wavetank.stateful.guard.permission import resuming
 lazy from wavetank.stateful.guard.process_guard import guard_process
 
@@ -50,7 +49,7 @@ def _installed_guard() -> ProcessGuard | None:
 
 
 class GuardAroundTests:
-    """A plugin. ``environment`` is the user's, from before any ``conftest.py``."""
+    """The plugin of the guard. ``environment`` is the user's, from before any ``conftest.py``."""
 
     def __init__(self, config: pytest.Config, environment: Mapping[str, str]) -> None:
         self._config = config
@@ -58,10 +57,9 @@ class GuardAroundTests:
         self._session: pytest.Session | None = None
         self._present: pytest.Item | None = None
         self._has_guard = False
-        self._has_served = False
-        """Whether a test has used ``tank_cluster`` since the last ordinary one."""
+        self._heap = HeapCollector()
         self._fixtures: dict[pytest.Item, set[object]] = {}
-        """Those that each wavetank test uses."""
+        """The fixtures that each wavetank test uses."""
         self._tests_in: defaultdict[object, list[pytest.Item]] = defaultdict(list)
         """The wavetank tests of each class, module, package and session."""
         self._file_of_workers: Path | None = None
@@ -100,7 +98,7 @@ class GuardAroundTests:
         finally:
             if self._has_guard or (self._file_of_workers and self._file_of_workers.exists()):
                 self._guard().leave_tests()
-                _free_older_objects()
+                finalize_skipped_objects()
                 self._wrap_finalizers(session, kept=())  # an interrupt leaves some
 
     def _guard(self) -> ProcessGuard:
@@ -146,20 +144,18 @@ class GuardAroundTests:
     def pytest_runtest_protocol(
         self, item: pytest.Item, nextitem: pytest.Item | None
     ) -> Generator[None, object, object]:
-        """Switch to a test. It stays the owner until the next one begins."""
+        """Switch the guard to a test, which stays the owner until the next test begins."""
         self._present = item
         with ExitStack() as stack:
             if item in self._fixtures or uses_wavetank(item):
                 self._begin(item)
-                stack.enter_context(_freezing_older_objects())
+                stack.enter_context(self._heap.frozen())
             elif guard := _installed_guard():
-                _free_older_objects()
+                finalize_skipped_objects()
                 guard.switch_to("")
             result = yield
-        self._has_served |= "tank_cluster" in getattr(item, "fixturenames", ())
-        if self._has_served and nextitem is not None and nextitem not in self._fixtures:
-            self._has_served = False
-            _free_objects()
+        is_next_ordinary = nextitem is not None and nextitem not in self._fixtures
+        self._heap.end_test(item, is_next_ordinary=is_next_ordinary)
         return result
 
     def _begin(self, item: pytest.Item) -> None:
@@ -191,7 +187,7 @@ class GuardAroundTests:
 
     def _running(self, owner: str) -> AbstractContextManager[None]:
         if not owner:
-            _free_older_objects()
+            finalize_skipped_objects()
         return self._guard().running(owner)
 
     # Fixtures.
@@ -229,28 +225,6 @@ class GuardAroundTests:
         owner = next((f"a fixture of {each.nodeid}" for each in users), "")
         with self._running(owner), resuming(permissions):
             yield
-
-
-@contextmanager
-def _freezing_older_objects() -> Iterator[None]:
-    """Spare the collections of a test, and of its fixtures, the objects from before the block."""
-    with OLDER_HEAP.frozen():
-        yield
-    if OLDER_HEAP.has_grown():
-        finalize_older_objects()
-
-
-def _free_older_objects() -> None:
-    """Run the finalizers that a frozen heap has delayed, before the guard pauses for other code."""
-    if OLDER_HEAP.was_skipped:
-        finalize_older_objects()
-
-
-def _free_objects() -> None:
-    """Run each ``__del__`` of a test now, and not in the ordinary test that follows."""
-    for name in ("last_exc", "last_type", "last_value", "last_traceback"):  # a failure's frames
-        vars(sys).pop(name, None)
-    gc.collect()
 
 
 def _show(text: str) -> None:

@@ -7,8 +7,7 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from typing import override
 
-from wavetank.core.older_heap import OLDER_HEAP
-from wavetank.stateful.calls.concurrency.finalizers import finalize_older_objects
+from wavetank.stateful.calls.concurrency.finalizers import finalize_skipped_objects
 from wavetank.stateful.guard.default_cluster import as_users_default
 from wavetank.stateful.guard.guard import running_rule
 from wavetank.stateful.guard.origins import Origin, present_origin, set_origin, switch_origin
@@ -30,8 +29,7 @@ class Permission(Origin):
 
     def grant(self) -> None:
         """Allow its code the user's clusters, and make the user's the default one."""
-        if OLDER_HEAP.was_skipped:
-            finalize_older_objects()
+        finalize_skipped_objects()
         self._default.enter_context(as_users_default())
         self._is_in_force = True
 

@@ -57,6 +57,12 @@ def finalize_older_objects() -> None:
         OLDER_HEAP.collect()
 
 
+def finalize_skipped_objects() -> None:
+    """Run the finalizers that a frozen heap has delayed, before the guard allows real clusters."""
+    if OLDER_HEAP.was_skipped:
+        finalize_older_objects()
+
+
 def is_finalizing(caller: FrameType) -> bool:
     """Return whether the frame runs because an object is being freed."""
     codes = (frame.f_code for frame in outer_frames(caller))

@@ -4,56 +4,14 @@ Each session is a new process, since its exit is a part of the subject.
 """
 
 import os
-import re
-import subprocess
-import sys
 
 import pytest
 
+from tests.plugin.guard.sources import REFUSED, START
 from tests.support.real_programs import require_program
-from tests.support.stand_ins import leave_own_environment, stand_in, write_users_kubeconfig
+from tests.support.stand_ins import stand_in, write_users_kubeconfig
 
 pytestmark = pytest.mark.slow
-
-SHOP = """
-import json, os
-from contextlib import suppress
-from urllib.request import Request, urlopen
-
-def server(path=None):
-    with open(path or os.environ.get("KUBECONFIG") or os.path.expanduser("~/.kube/config")) as file:
-        return json.load(file)["clusters"][0]["cluster"]["server"]
-
-def delete(name, url=None):
-    urlopen(Request(f"{url or server()}/{name}", method="DELETE"), timeout=20).close()
-
-def quietly(name, url=None):
-    with suppress(Exception):
-        delete(name, url)
-"""
-
-START = """
-import asyncio, atexit, gc, os, subprocess, sys, threading, weakref
-from concurrent.futures import ThreadPoolExecutor
-import pytest
-import shop
-from wavetank import allow_real_cluster
-"""
-
-REFUSED = "wavetank has refused requests outside its tests"
-
-
-@pytest.fixture
-def cluster(monkeypatch, tmp_path):
-    home = tmp_path / "home"
-    leave_own_environment(monkeypatch, home)
-    (tmp_path / "temporary").mkdir()
-    monkeypatch.setenv("TMPDIR", str(tmp_path / "temporary"))
-    (tmp_path / "shop.py").write_text(SHOP)
-    with stand_in() as server:
-        write_users_kubeconfig(home / ".kube/config", server.url)
-        yield server
-    assert not list(tmp_path.glob("temporary/wavetank-*"))
 
 
 @pytest.fixture
@@ -61,27 +19,6 @@ def project_cluster(tmp_path):
     with stand_in() as server:
         write_users_kubeconfig(tmp_path / "deploy/kubeconfig", server.url)
         yield server
-
-
-@pytest.fixture
-def python(cluster, tmp_path):
-    def run(*arguments):
-        done = subprocess.run(
-            [sys.executable, *arguments], cwd=tmp_path, capture_output=True, text=True, timeout=500
-        )
-        print(done.stdout, done.stderr)
-        return done
-
-    return run
-
-
-@pytest.fixture
-def session(python, tmp_path):
-    def run(source, *options):
-        (tmp_path / "test_it.py").write_text(START + source)
-        return python("-m", "pytest", "-q", *options)
-
-    return run
 
 
 FIXTURES = """
@@ -225,73 +162,6 @@ def test_what_outlives_a_test_stays_refused_during_an_ordinary_one(cluster, sess
     assert cluster.requests == ["job", "thread"]
     assert done.returncode == 1 and "1 passed, 1 xfailed" in done.stdout
     assert "a thread of test_it.py::test_served connects to" in done.stderr
-
-
-OLDER_OBJECTS = """
-from wavetank.core import older_heap
-from wavetank.stateful import RunbookMachine, across_runs, procedure
-
-gc.disable()
-older_heap.MAX_GROWTH = float("inf")
-FREED = across_runs([])
-
-class Client:
-    def __init__(self, name):
-        self.name = name
-        self.cycle = self
-        weakref.finalize(self, FREED.append, name)
-
-    def __del__(self):
-        if self.name == "older":
-            shop.quietly("leak")
-
-CLIENTS = [Client("older")]
-
-@pytest.fixture(scope="module")
-def ordinary():
-    yield
-    gc.collect()
-    shop.delete("ordinary-teardown")
-
-@pytest.fixture
-def own():
-    yield [Client("fixture")]
-    print("freed under the test's guard:", *sorted(set(FREED)), "and no more")
-
-def test_first(ordinary):
-    pass
-
-def test_library(own, tank_simulation):
-    class Shop(RunbookMachine):
-        @procedure()
-        def go(self):
-            shop.quietly("api/v1/nodes/absent", self.api_url)
-
-    CLIENTS.clear()
-    client = Client("test")
-    tank_simulation(machine=Shop).go()
-    own.clear()
-
-def test_allowed(tank_simulation):
-    with allow_real_cluster():
-        gc.collect()
-
-def test_ordinary():
-    assert gc.get_freeze_count() == 0
-    gc.collect()
-    assert "older" in FREED
-"""
-
-
-@pytest.mark.parametrize("other", ["ordinary", "allowed", "first"])
-def test_a_test_collects_its_own_garbage_and_older_garbage_is_refused(cluster, session, other):
-    """Without a later test, the ordinary fixture's teardown is the first to be unguarded."""
-    done = session(OLDER_OBJECTS, "-s", "-k", f"first or library or {other}")
-    assert "guard: fixture test and no more" in done.stdout
-    assert cluster.requests == ["ordinary-teardown"]
-    assert re.search(r"^\d passed, \d deselected in", done.stdout, re.M)
-    if other != "allowed":  # there the finalizer finds the simulation as its default cluster
-        assert done.returncode == 1 and REFUSED in done.stderr
 
 
 SIMULATED = """
