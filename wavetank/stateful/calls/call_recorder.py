@@ -14,6 +14,8 @@ from contextlib import contextmanager
 from types import CodeType, FrameType
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from attrs import evolve
+
 from wavetank.core.traces.disturbances import is_disturbance
 from wavetank.core.traces.places import (
     Injection,
@@ -22,7 +24,7 @@ from wavetank.core.traces.places import (
     When,
     format_seconds,
 )
-from wavetank.stateful.calls.call_records import NOTHING_TO_CHANGE, CallRecord
+from wavetank.stateful.calls.call_records import NOTHING_TO_CHANGE, CallRecord, Remark, Topic
 from wavetank.stateful.calls.concurrency.call_texts import describe_request
 from wavetank.stateful.calls.concurrency.tasks import TaskKind
 from wavetank.stateful.calls.endless_loops import LoopDetector
@@ -282,7 +284,8 @@ class CallRecorder:
         record = self._record_of_task(str(name), caller)
         self._note_stack(record.stack, caller)
         if self._rule_run.clients.present.kind is TaskKind.CONNECTION:
-            self._rule_run.remarks.note_call(self._rule_run.clients.present, record)
+            assert self._rule_run.runtime is not None
+            self._rule_run.runtime.timeouts.note_call(self._rule_run.clients.present, record)
         self._rule_run.clients.watchdog.note_call(record, caller)
         self._rule_run.clients.interrupter.before_call(record)
         record.note_start(self.second, len(self._execution.run.actions))
@@ -416,6 +419,29 @@ class CallRecorder:
         return (
             self._rule_run.runtime is not None and self._rule_run.runtime.is_in_fixtures_coroutine
         )
+
+    # Remarks. A report lists them among the calls, but the search never reads them.
+
+    @property
+    def next_position(self) -> int:
+        """The number of records in the log so far."""
+        return len(self._rule_run.log.records)
+
+    def origin_of_remark(self, name: str, caller: FrameType) -> CallRecord:
+        """Return a record with the present time and client, and the user's lines for this frame."""
+        record = self.record_here(name, caller)
+        runtime = self._rule_run.runtime
+        if runtime is not None and runtime.has_had_tasks:
+            # A library's task of asyncio has the user's lines that have created it.
+            return evolve(record, site=site_of(runtime.origin(caller).lines))
+        return record
+
+    def add_remark(
+        self, origin: CallRecord, topic: Topic, text: str, subject: str, position: int | None = None
+    ) -> None:
+        """Add a remark to the log, by default after the latest record."""
+        position = self.next_position if position is None else position
+        self._rule_run.log.remarks.append(Remark.at(origin, topic, text, subject, position))
 
     # The events of the network.
 

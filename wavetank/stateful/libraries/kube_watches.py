@@ -210,8 +210,7 @@ class ServedWatch:
         events = self._events_of(Bookmark(self._stream.watch)) if watch.bookmarks else ()
         text = "its timeoutSeconds are over"
         if self._stream.seconds:
-            assert self._calls.execution.rule_run is not None
-            self._calls.execution.rule_run.remarks.note_watch_timeout(self._seconds)
+            self._calls.peer.note_watch_timeout(self._seconds)
         else:
             self._history.note_timeout(watch)
             text = "the server ends the watch after its own timeout"

@@ -137,3 +137,7 @@ class Peer:
         """Wait for a condition that a step of the model can make true. Return whether it is."""
         __tracebackhide__ = True
         return self._runtime.wait(is_ready, timeout, reads_model=True)
+
+    def note_watch_timeout(self, seconds: float) -> None:
+        """Record that the connection's watch ends, after the time that the client has set."""
+        self._runtime.note_watch_timeout(seconds)

@@ -13,6 +13,9 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from wavetank.core.interception.patches import Patches
 from wavetank.core.modules.frames import module_of, outer_frames, package_of
+from wavetank.core.secrets.program_output import hidden_first_line
+from wavetank.stateful.calls.call_recorder import CallRecorder
+from wavetank.stateful.calls.call_records import CallRecord, Topic
 from wavetank.stateful.calls.failure_kinds import is_test_failure
 from wavetank.stateful.calls.failure_moments import note_moment
 from wavetank.stateful.calls.unwinding import Unwind
@@ -21,7 +24,6 @@ from wavetank.stateful.user_code.statements import drops_result
 from wavetank.stateful.user_code.user_source import is_result_used
 
 if TYPE_CHECKING:
-    from wavetank.stateful.calls.call_records import CallRecord
     from wavetank.stateful.calls.concurrency.tasks import Task
     from wavetank.stateful.calls.rule_run import RuleRun
 
@@ -29,12 +31,31 @@ _RETURN_THEIR_TASK = ("create_task", "ensure_future", "_ensure_future")
 """These functions of ``asyncio.tasks`` do nothing else with it."""
 
 
-def fails_test(
-    error: BaseException, kind: str, rule_run: RuleRun, moment: tuple[CallRecord, int] | None = None
-) -> bool:
-    """An error in the user's function does. Only report it if it ends a library's thread or task.
+class _Crash(NamedTuple):
+    """When an error has ended a thread or a task: after ``position`` records of the log."""
 
-    It has happened now, or at the ``moment``.
+    origin: CallRecord
+    position: int
+
+    @classmethod
+    def now(cls, calls: CallRecorder) -> _Crash:
+        return cls(calls.origin_of_remark("raise", sys._getframe(1)), calls.next_position)
+
+    def add_remark(self, calls: CallRecorder, event: str, error: BaseException) -> None:
+        try:
+            message = hidden_first_line(str(error))
+        except Exception:  # the error's `__str__` is a library's
+            message = ""
+        text = f"{event}: {message}" if message else event
+        calls.add_remark(self.origin, Topic.CRASH, text, event, self.position)
+
+
+def fails_test(
+    error: BaseException, kind: str, rule_run: RuleRun, crash: _Crash | None = None
+) -> bool:
+    """Return whether an error fails the test. The crash of a library's thread or task only warns.
+
+    The error has happened now, or at the time of the ``crash``.
     """
     entries = walk_tb(error.__traceback__)
     own = list(dropwhile(lambda each: package_of(each[0]) in ("wavetank", "threading"), entries))
@@ -45,7 +66,8 @@ def fails_test(
     subject = f"a {kind} of {package_of(own[0][0])}"
     _warn(error, subject, own, rule_run)
     event = f"{subject} ends with {type(error).__name__} at {position_in_package(own)}"
-    rule_run.remarks.note_crash(event, error, moment or rule_run.remarks.moment())
+    crash = crash or _Crash.now(rule_run.calls)
+    crash.add_remark(rule_run.calls, event, error)
     return False
 
 
@@ -80,7 +102,7 @@ class AsyncioTasks:
         self.rule_run = rule_run
         self._counts = counts
         self._tasks: dict[asyncio.Task[Any], _Creation] = {}
-        self._failed: dict[asyncio.Task[Any], tuple[CallRecord, int]] = {}
+        self._failed: dict[asyncio.Task[Any], _Crash] = {}
         self._discarded: set[asyncio.Future[Any]] = set()
         patches.replace(asyncio.Task, cancel=self._cancel)
         patches.call_before(vars(asyncio.tasks)["_GatheringFuture"], "__init__", self._note_gather)
@@ -100,7 +122,7 @@ class AsyncioTasks:
         if error is None or task not in self._tasks or not self._counts():
             return
         if isinstance(error, Exception) or is_test_failure(error):
-            self._failed[task] = self.rule_run.remarks.moment()
+            self._failed[task] = _Crash.now(self.rule_run.calls)
             note_moment(error, self.rule_run)
 
     def _cancel(self, real: Any, task: asyncio.Task[Any], *arguments: Any, **options: Any) -> Any:
