@@ -28,9 +28,9 @@ from wavetank.stateful.calls.concurrency.runtime import Runtime
 from wavetank.stateful.calls.concurrency.scheduler import ClientOptions, Scheduler
 from wavetank.stateful.calls.foreign_clocks import ForeignClockGuard
 from wavetank.stateful.calls.injector import Injector
+from wavetank.stateful.calls.lease_expiries import LeaseExpiries
 from wavetank.stateful.calls.processes.killed_code import Halting
 from wavetank.stateful.calls.processes.procedure import ProcedureProcess
-from wavetank.stateful.calls.remarks import Remarks
 from wavetank.stateful.calls.rule_errors import RuleErrors
 from wavetank.stateful.calls.rule_log import RuleLog
 from wavetank.stateful.calls.stages import Stage
@@ -85,7 +85,7 @@ class RuleRun:
         self.stopper = Stopper()
         self.foreign_clocks = ForeignClockGuard(execution.time, self.stop)
         self.log: RuleLog = RuleLog(began=self.began, first_step=self._first_step)
-        self.remarks = Remarks(execution, self)
+        self.lease_expiries = LeaseExpiries(self.calls)
         self.injector: Injector = Injector(execution, self, options, plan)
         self._errors = RuleErrors(execution, rule, self.log)
         self.process: ProcedureProcess | None = None
@@ -130,7 +130,6 @@ class RuleRun:
         patches.enter_context(self.foreign_clocks)
         self.process = process
         process.start_runtime(patches)
-        self.remarks.follow_logging(process.runtime.patches)
         if self._options.restart_after is not None:
             process.runtime.prepare_kills()
 
