@@ -1,7 +1,4 @@
-"""Decides which task continues the work of another, and for which client a shared thread works.
-
-A client is a process. Its threads and connections wake each other, and until all of them wait, that
-is still the client's turn: the search has no choice there.
+"""Wakes the tasks that another has unblocked, and decides for which client a shared thread works.
 
 Clients share a library's thread that is older than they are, or that is in a pool which the test
 has given to them. Such a thread works for the client that has woken it last.
@@ -62,11 +59,3 @@ def _is_idle_worker(task: Task, tasks: Sequence[Task]) -> bool:
         return True
     has_deadline = task.wait is not None and task.wait.deadline < inf
     return not has_deadline and not any(each.sender is task for each in tasks)
-
-
-def successor_of(task: Task, ready: Sequence[Task]) -> Task | None:
-    """Return the task of the same client that goes on once ``task`` has blocked or ended."""
-    own = [each for each in ready if each.client == task.client and not each.is_overtaken]
-    connections = [each for each in own if each.sender is task]
-    senders = [each for each in own if each is task.sender]
-    return next(iter((*connections, *senders, *own)), None)

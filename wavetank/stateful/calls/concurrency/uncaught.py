@@ -126,7 +126,7 @@ class AsyncioTasks:
             note_moment(error, self.rule_run)
 
     def _cancel(self, real: Any, task: asyncio.Task[Any], *arguments: Any, **options: Any) -> Any:
-        """The real method marks the exception of a task that has ended as retrieved."""
+        # The real method marks the exception of a task that has ended as retrieved.
         if task in self._tasks and task.done():
             return False
         return real(task, *arguments, **options)
@@ -179,7 +179,7 @@ class AsyncioTasks:
         return next(iter(failures), None)
 
     def _judge(self, task: asyncio.Task[Any]) -> bool:
-        """Return whether its error fails the test. If that is uncertain, warn."""
+        """Return whether a task's error fails the test. Warn if that is uncertain."""
         error = task._exception
         assert error is not None
         ending = _error_of_process()

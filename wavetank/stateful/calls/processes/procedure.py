@@ -77,8 +77,7 @@ class ProcedureProcess:
                 f"{self._rule_run.name} that has ended; create it in the procedure that uses it"
             )
         if self.clients is None:
-            runner = self._stopper.runner
-            self.clients = Scheduler(self._execution, self._rule_run, self.runtime, runner)
+            self.clients = Scheduler(self._execution, self._rule_run, self.runtime, self._stopper)
         return self.clients
 
     def fork(self, functions: Iterable[object], *, may_kill: bool) -> None:
