@@ -33,8 +33,8 @@ def test_a_single_pair_is_not_counted_as_all_pairs():
 @pytest.mark.parametrize(
     ("singles", "expected"),
     [
-        ({RuleChoice("lock")}, "the one call of a rule"),
-        ({RuleChoice("lock"), RuleChoice("lock", (1,))}, "all 2 single calls of rules"),
+        ({RuleChoice("lock")}, "the undisturbed call of your code"),
+        ({RuleChoice("lock"), RuleChoice("lock", (1,))}, "all 2 undisturbed calls of your code"),
         ({RuleChoice("lock"), CrashNode("n1")}, "all 2 single faults or operations"),
     ],
 )

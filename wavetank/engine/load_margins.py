@@ -104,7 +104,7 @@ class _Survey:
     def _kind_of(self, timeline: Timeline) -> str:
         for _, disturbance in timeline.disturbances:
             if isinstance(disturbance, RuleChoice):
-                return f"the rule {disturbance.rule}"
+                return f"{disturbance.rule}()"
             if isinstance(disturbance, Action):
                 name = self._client.setups.under().start.model.name_of(disturbance)
                 return _TITLES.get(name, name)

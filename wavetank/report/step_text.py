@@ -2,16 +2,14 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Container, Iterator, Sequence
 from itertools import groupby
 from typing import Any
 
 from wavetank.core.output.brief import detail
 from wavetank.core.runs.recovery import RecoveryResult
-from wavetank.core.traces.trace import CONCURRENT_CLIENT_SUFFIX, Trace
+from wavetank.core.traces.trace import Trace
 from wavetank.invariants.plurals import format_count
-from wavetank.report.function_words import reword_event
 
 MAX_LINE_LENGTH = 160
 """Maximum length of a step's line, in characters. The HTML page has the full text."""
@@ -25,7 +23,7 @@ def format_rule_calls(trace: Trace, position: int) -> list[str]:
     for call in calls:
         if call.start == position:
             lines.append(f"  {kind} {call.text}")
-        events = (reword_event(trace, each.text) for each in call.inside if each.step == position)
+        events = (each.text for each in call.inside if each.step == position)
         lines += (detail(f"  in {call.rule}: {each}") for each in events)
     is_last = position == len(trace.actions)
     if is_last and trace.machine and trace.machine.ends and trace.machine.is_own_check:
@@ -59,12 +57,6 @@ def omit_rows[T](rows: Sequence[T], hidden: Container[int], prefix: str = "") ->
             yield f"{prefix}{len(group):,} lines omitted"
         else:
             yield from group
-
-
-def shorten_task_names(trace: Trace, line: str) -> str:
-    """Remove ``of concurrently``, except after a client, whose number alone is ambiguous."""
-    line = re.sub(rf"(the procedure|\d of client \d+){CONCURRENT_CLIENT_SUFFIX}", r"\1", line)
-    return reword_event(trace, line)
 
 
 def truncate_line(line: str) -> str:

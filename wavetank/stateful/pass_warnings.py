@@ -15,7 +15,6 @@ from weakref import WeakKeyDictionary
 from wavetank.core.errors import BadInput
 from wavetank.core.errors import WeakPassWarning as WeakPassWarning
 from wavetank.core.modules.imported_files import file_of_module
-from wavetank.report.function_words import reword_advice
 from wavetank.stateful.user_code.user_source import class_definition, is_result_used, users_frame
 
 if TYPE_CHECKING:
@@ -91,6 +90,11 @@ def is_plain_test(machine: ModelMachine[Any] | MachineClass) -> bool:
     return hasattr(machine, PLAIN_TEST_ATTRIBUTE)
 
 
+def is_test_function(machine: ModelMachine[Any] | MachineClass) -> bool:
+    """Return whether a machine, or its class, stands for a test function that takes ``tank``."""
+    return hasattr(machine, FUNCTION_ATTRIBUTE)
+
+
 def note_gap(gaps: Gaps, key: str, cause: str) -> None:
     """Keep the first cause, until one occurrence has none."""
     gaps[key] = cause and gaps.get(key, cause)
@@ -125,8 +129,6 @@ def show_pass_warnings(machine: MachineClass) -> None:
 def warn_at_test(machine: MachineClass, cause: str) -> None:
     """Warn at once, at the user's class or plain test."""
     name, file, line = _test_of(machine)
-    if hasattr(machine, FUNCTION_ATTRIBUTE):
-        cause = reword_advice(cause)
     warnings.warn_explicit(f"{name}: {cause}", WeakPassWarning, file, line, machine.__module__)
 
 

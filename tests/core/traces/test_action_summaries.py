@@ -168,7 +168,7 @@ def test_a_trace_with_a_value_in_the_argument_of_a_rule_is_saved_on_request(tmp_
         TestApp = App.TestCase
         """
     output = run_without_saving(tmp_path, source, *STRICT)
-    assert "Secret's value in an argument of the rule configure" in output
+    assert "Secret's value in an argument of configure" in output
     assert PASSWORD not in output
     monkeypatch.setenv("WAVETANK_SAVE_SECRETS", "1")
     _, path = run_and_save(tmp_path, source)

@@ -1,4 +1,4 @@
-def section(trace, title="Inside the rule"):
+def section(trace, title="Inside the test"):
     """Return the text of one section of a trace's explanation, or ""."""
     return "\n".join(line for e in trace.explanation if e.title == title for line in e.lines)
 

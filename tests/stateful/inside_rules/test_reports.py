@@ -55,7 +55,7 @@ def test_a_long_list_keeps_the_injection_and_a_failure(name):
     records[200].error = records[200].result = "refused"
     lines = listed(records)
     assert len(lines) < 50
-    mark = lines.index(">>> injected: the procedure is killed, 3 s into that call")
+    mark = lines.index(">>> injected: the test is killed, 3 s into that call")
     assert lines[mark - 1].startswith("100 s")
     assert any(each.endswith("refused") for each in lines)
 
@@ -165,7 +165,7 @@ def test_it_excuses_a_fault_that_is_injected_into_a_procedure(accepting):
 
     summary = run_test(Shop)
     assert "accepted: node-loss-outage" in summary
-    assert "inside rules: all 3 faults" in summary
+    assert "inside the test: all 3 faults" in summary
 
 
 @pytest.mark.slow

@@ -28,7 +28,7 @@ def explain_unready_host(history: History, host: str) -> list[Cause]:
         return causes
     stop = planned_stop_of(plane, host)
     trigger = history.disturbance_that_changed(obstacle)
-    advice = "stop the procedure when a host does not come back, or replace that host"
+    advice = "stop when a host does not come back, or replace that host"
     if stop is not None and stop.phase == BOOTING and status.has_power:
         text += f", which takes {plane.config.boot_seconds_of(host)} s in this run"
         advice = "wait longer"

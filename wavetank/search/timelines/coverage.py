@@ -16,16 +16,16 @@ from wavetank.search.timelines.timeline import Disturbance, RuleChoice, Timeline
 from wavetank.search.timelines.visits import SearchStage, VisitResult
 
 SINGLES_NOUN = with_brief("single disturbances", "single faults or operations")
-_CALLS_NOUN = with_brief("single disturbances", "single calls of rules")
+_CALLS_NOUN = with_brief("single disturbances", "undisturbed calls of your code")
 
 STAGE_TITLES = {
     SearchStage.SINGLES: with_brief("singles", "single events"),
     SearchStage.RETRIES: "Job retries",
-    SearchStage.INSIDE: "inside rules",
+    SearchStage.INSIDE: "inside the test",
     SearchStage.REPAIRS: "early repairs",
     SearchStage.VARIATIONS: "other timings",
     SearchStage.PAIRS: "pairs",
-    SearchStage.INSIDE_PAIRS: "pairs inside rules",
+    SearchStage.INSIDE_PAIRS: "pairs inside the test",
     SearchStage.DELAYS: "time between calls",
 }
 
@@ -139,8 +139,8 @@ class TimelineCoverage:
             )
         are_calls = all(isinstance(each, RuleChoice) and not each.inside for each in self.singles)
         if count == 1:
-            noun = "call of a rule" if are_calls else "fault or operation"
-            return with_brief("the one disturbance", f"the one {noun}")
+            noun = "undisturbed call of your code" if are_calls else "one fault or operation"
+            return with_brief("the one disturbance", f"the {noun}")
         return joined(f"all {count:,} ", _CALLS_NOUN if are_calls else SINGLES_NOUN)
 
     def describe_progress(self) -> str:

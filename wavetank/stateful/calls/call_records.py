@@ -8,7 +8,7 @@ from typing import Any, Self
 
 from attrs import define, evolve, field, fields, has
 
-from wavetank.core.traces.places import Injection, Interruption
+from wavetank.core.traces.places import TEST_NAME, Injection, Interruption
 from wavetank.model.apiserver.requests import Response
 from wavetank.stateful.calls.concurrency.call_texts import describe_response
 from wavetank.stateful.user_code.call_sites import (
@@ -80,17 +80,22 @@ class CallRecord:
     def __str__(self) -> str:
         if self.contents:
             is_read = self.name == STATE_READ
-            method = method_of(self.name)
+            method = method_of(self.title)
             return f"{method}.{self.contents}" if is_read else f"{method}({self.contents})"
         if not self.arguments:
-            return self.name
+            return self.title
         separator = "" if self.name.endswith("()") else ", "
         return f"{self.name.removesuffix(')')}{separator}{', '.join(self.arguments)})"
 
     @property
+    def title(self) -> str:
+        """The call's name in reports. Places have its ``name``."""
+        return "state" if self.name == STATE_READ else self.name
+
+    @property
     def client_name(self) -> str:
         """A text such as ``client 1``."""
-        return f"client {self.client}" if self.client else "the procedure"
+        return f"client {self.client}" if self.client else TEST_NAME
 
     @property
     def caller(self) -> str:
@@ -139,7 +144,7 @@ class CallRecord:
     @property
     def victim(self) -> str:
         """What a kill at this call has ended."""
-        return self.client_name if self.is_killed else "the procedure"
+        return self.client_name if self.is_killed else TEST_NAME
 
     @property
     def is_interruption(self) -> bool:
@@ -158,7 +163,7 @@ class CallRecord:
     def describe_injection(self, injection: Injection, *, is_second_run: bool) -> str:
         """Return a sentence about one of its places. That of a task has the task's own line."""
         is_of_task = self.client or self.is_background
-        call = self.name
+        call = self.title
         if is_of_task and not (self.is_killed and injection.event is Interruption.KILL):
             call += f" in {self.caller}"
         line = self.line if is_of_task else self.programs_line

@@ -32,7 +32,7 @@ MAX_READS = 20_000
 MAX_BOUNDED_READS = 500_000
 """That limit in any other loop, which usually computes something and ends."""
 
-_ONLY_WAITS_TAKE_TIME = "time passes only in a wait such as time.sleep or self.run_for"
+_ONLY_WAITS_TAKE_TIME = "time passes only in a wait such as time.sleep or run_for"
 
 
 class LoopDetector:

@@ -71,7 +71,7 @@ class ForeignClockGuard(ExitStack):
             if not is_driven and is_own and is_called_by_user(caller):
                 self._stop(
                     NotSimulated(
-                        f"{users_line(caller)}the procedure uses a clock that {culprit} controls, "
+                        f"{users_line(caller)}the test uses a clock that {culprit} controls, "
                         "and that does not follow simulated time; remove it, since wavetank "
                         "simulates time and datetime itself"
                     )

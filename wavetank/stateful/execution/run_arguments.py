@@ -233,7 +233,7 @@ class RunArguments:
             number, record = next(records, (0, None))
             if not number:
                 if is_as_saved:
-                    raise InvalidScript("the rule draws more values than were recorded")
+                    raise InvalidScript("the test draws more values than were recorded")
                 return self.draw(strategy, further)
             drawn = self.repeat(strategy, record)
             # A choice among present objects must not return one that shrinking has removed.

@@ -167,7 +167,7 @@ def _describe_disturbances(failure: MachineFailure, subject: SubjectFailure) -> 
     """Return the faults, user operations and calls of rules before a subject failed."""
     entries = (span.entry for span in failure.spans if span.start < subject.steps)
     texts = [
-        f"rule {each.rule}" if isinstance(each, RuleInvocation) else each.sentence()
+        f"{each.rule}()" if isinstance(each, RuleInvocation) else each.sentence()
         for each in entries
         if isinstance(each, RuleInvocation) or is_disturbance(failure.run.model, each)
     ]

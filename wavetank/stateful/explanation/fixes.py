@@ -77,7 +77,7 @@ def add_fix(test: MachineTest, wanted: settings, failure: CaseFailure) -> None:
     if not seconds or options.defect is not None or cluster_config(found.run.config) is None:
         return
     if options.manifests is None:
-        lines = not_tried("the machine has no manifests to change")
+        lines = not_tried("the test has no manifests to change")
     elif _is_mistake_in_test(found.error):
         name = type(found.error).__name__
         lines = not_tried(f"the test itself raises {name}; correct that first")

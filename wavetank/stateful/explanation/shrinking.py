@@ -90,7 +90,7 @@ class _Shrinker:
         if is_unrepeated and _has_repeatable_procedure(self._found):
             raise unconfirmed(self._found) from None
         if entries is None:
-            self._found.error.add_note("Not shrunk: the run does not repeat on a new machine.")
+            self._found.error.add_note("Not shrunk: the run does not repeat.")
             return self._found
         for simplify in (
             self._with_fewest_entries,

@@ -12,7 +12,7 @@ from hypothesis.strategies import SearchStrategy
 
 from wavetank.core.errors import BadInput
 from wavetank.core.modules.imported_files import file_of_module
-from wavetank.stateful.pass_warnings import PLAIN_TEST_ATTRIBUTE
+from wavetank.stateful.pass_warnings import PLAIN_TEST_ATTRIBUTE, is_plain_test, is_test_function
 from wavetank.stateful.user_code.user_source import class_definition, defined_name, users_frame
 
 if TYPE_CHECKING:
@@ -40,15 +40,20 @@ def check_option_type(machine: MachineClass, name: str, value: object, declared:
         example = f", as in {text}"
     if (mismatch := _describe_mismatch(value, declared, example)) is None:
         return
-    raise BadInput(
-        f"{describe_option(machine, name)}: {mismatch}; "
-        "if you do not mean the option, rename your attribute"
-    )
+    problem = f"{describe_option(machine, name)}: {mismatch}"
+    owner = _owner_of(machine, name)
+    if is_test_function(owner) or is_plain_test(owner):  # the option is a keyword argument
+        raise BadInput(problem)
+    raise BadInput(f"{problem}; if you do not mean the option, rename your attribute")
+
+
+def _owner_of(machine: MachineClass, name: str) -> type:
+    return next(each for each in machine.__mro__ if name in vars(each))
 
 
 def describe_option(machine: MachineClass, name: str) -> str:
     """Return an option's name for an error, after the line and the class that set it."""
-    owner = next(each for each in machine.__mro__ if name in vars(each))
+    owner = _owner_of(machine, name)
     return f"{location_prefix(owner, name)}{owner.__name__}: {name}"
 
 

@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator, Mapping
 
 from attrs import frozen
 
+from wavetank.core.traces.places import TEST_NAME
 from wavetank.core.variants.restrictions import cluster_config
 from wavetank.invariants.invariant import Invariant, Kind, is_user_declared
 from wavetank.manifests.inventory.differences import describe_differences
@@ -74,6 +75,10 @@ class MachineFacts:
     confirms_with_z3: bool
     cluster: str
     differences: tuple[str, ...]
+
+    def title_of(self, rule: str) -> str:
+        """Return what the summary calls a rule. The headline has a test function's long name."""
+        return TEST_NAME if rule == self.function else rule
 
 
 def facts_of(own: MachineDefinitions, options: MachineOptions, setup: MachineSetup) -> MachineFacts:

@@ -20,7 +20,8 @@ HOME_KUBECONFIG = "~/.kube/config"
 
 OTHER_CONFIGURATION = (
     'the test has one kubeconfig, with the context "wavetank", and no in-cluster configuration; '
-    "pass self.kubeconfig (in a plain test, tank_cluster.kubeconfig), or no path and no context"
+    "pass the attribute kubeconfig (in a plain test, tank_cluster.kubeconfig), "
+    "or no path and no context"
 )
 
 _ERROR_CLASSES = ("ConfigException", "ConfigError")

@@ -114,7 +114,7 @@ class RemoteTest:
         if _fingerprint(machine) != self.fingerprint:
             raise BadInput(
                 f"--tank-dask: {self.name} has another source, cluster or invariants on a worker; "
-                "copy your files there, and do not change the machine in a fixture"
+                "copy your files there, and do not change its options in a fixture"
             )
         play = start_worker(machine, {}, shared_state_of(machine), self.is_counted)
         for visit in pickle.loads(visits):

@@ -179,7 +179,7 @@ class _Instances:
             if failure := repeat(None):
                 case = {"config": to_json_data(config), "run": encode_run(run, first)}
                 return SearchFailure.of_run(CaseFailure(self._machine, failure), case)
-            self.unchecked["a failure did not recur on a new instance"] += 1
+            self.unchecked["a failure did not recur in a new run"] += 1
         except InvalidScript as error:
             self.unchecked[str(error)] += 1
         return None

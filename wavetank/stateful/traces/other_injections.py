@@ -103,7 +103,7 @@ def _find_lost_place(machine: ModelMachine[Any], script: MachineScript, runs: in
 
 def _describe_lost_place(rule: str, injection: Injection, tried: int) -> str:
     full, brief = (
-        f"{rule} no longer has the {noun} in {injection.place.call} at which "
+        f"{rule} no longer has the {noun} in {injection.place.title} at which "
         f"{injection.describe_event()}; it passes at {format_count(tried, f'other {noun}')}"
         for noun in ("place", "injection point")
     )

@@ -108,7 +108,7 @@ def describe_injection(
     place = injection.place
     event = injection.describe_event(victim=victim)
     if place.call == RESTART_CALL:
-        return f"{event} while the procedure is down"
+        return f"{event} while the test is down"
     if place.call == AFTER_FUNCTION:
         return f"{event} {place.second:,} s after the function has returned"
     is_rejected = injection.event in STATUS_EVENTS and place.when is When.BEFORE
@@ -116,7 +116,7 @@ def describe_injection(
         where = f"when {line} calls {call}, which fails without an effect"
     elif injection.event is Interruption.LATE_WRITE:
         event = f"the request of {line} arrives late"
-        where = f"{place.when.value} {place.call}"
+        where = f"{place.when.value} {place.title}"
     elif injection.event in (
         Interruption.BROKEN_WATCH,
         Interruption.SILENT_WATCH,

@@ -74,7 +74,7 @@ class ProcedureProcess:
             self._stopper.raise_if_stopped()
             raise NotSimulated(
                 f"{users_line(sys._getframe())}this waits for something of a run of "
-                f"{self._rule_run.name} that has ended; create it in the procedure that uses it"
+                f"{self._rule_run.name} that has ended; create it in the code that uses it"
             )
         if self.clients is None:
             runner = self._stopper.runner
