@@ -169,7 +169,7 @@ def test_only_wavetanks_tests_and_their_own_fixtures_lose_the_cluster(cluster, s
     ]
     assert re.search(r"called from test_it.py:\d+$", results["test_body"], re.MULTILINE)
     for name in ("setup", "teardown", "body", "late_fixtures", "own_runner", "machine_of_a_module"):
-        assert re.match(r"shipped.py:6: .* only from a @procedure", results.pop(f"test_{name}"))
+        assert re.match(r"shipped.py:6: .* simulated server only from", results.pop(f"test_{name}"))
     assert "set tank_default_cluster = true" in results.pop("test_client_of_the_import")
     assert "pass tank_cluster.kubeconfig" in results.pop("test_served_and_client_of_the_import")
     assert not any(results.values())
@@ -277,7 +277,7 @@ def test_one_setting_makes_the_simulation_the_default_at_import(
     (tmp_path / "conftest.py").write_text("import at_import\n")
     results = session(START + CONFIGURED_AT_IMPORT, *options)
     assert "api.create(configmaps/a" in results["runTest"]
-    assert "only from a @procedure" in results["test_ordinary"]
+    assert "only from a test that takes tank" in results["test_ordinary"]
     assert "your real cluster from KUBECONFIG" in results["test_own_path"]
     (trace,) = tmp_path.glob("traces/*.json")
     command = [sys.executable, "-m", "wavetank", "replay", trace, "--with", "test_it.py"]
@@ -409,7 +409,7 @@ def test_no_library_reaches_the_cluster_from_any_place(cluster, session, tmp_pat
     results = session(ROUTES)
     assert "api.delete(deployments/web" in results.pop("test_machine[InProcedure]")
     assert not results.pop("test_machine[BeforeAddress]") and not results.pop("test_served")
-    assert len(results) == 4 and all("only from a @procedure" in each for each in results.values())
+    assert len(results) == 4 and all("server only from" in each for each in results.values())
     (replayed,) = session(ROUTES, "traces").values()
     assert "still violated" in replayed
     assert not cluster.requests

@@ -74,7 +74,7 @@ def test_the_error_for_a_literal_path_names_the_tests_kubeconfig(cluster, create
     if not has_file:
         cluster.kubeconfig.unlink()
     with pytest.raises(
-        NotSimulated, match=r"(?s)test_default_cluster.py:\d+: .*pass self.kubeconfig"
+        NotSimulated, match=r"(?s)test_default_cluster.py:\d+: .*pass the attribute kubeconfig"
     ):
         summary_of(lambda self: create("a", "~/.kube/config"), machines.Kube)
 
@@ -149,7 +149,10 @@ def test_only_wavetanks_tests_find_the_default_that_one_of_them_has_loaded(monke
 
 
 def test_a_request_outside_a_procedure_learns_where_to_go(cluster):
-    with pytest.raises(NotSimulated, match="only from a @procedure; move this"), guarding():
+    with (
+        pytest.raises(NotSimulated, match="only from a test that takes tank; move this"),
+        guarding(),
+    ):
         official("a")
 
 

@@ -74,5 +74,5 @@ once(go)
 def test_a_procedure_that_imports_grpc_first_is_guarded(etcd):
     command = [sys.executable, "-c", LATE_IMPORT, etcd.address, PUT]
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True)
-    assert f"the procedure connects to {etcd.address}" in done.stderr
+    assert f"the test connects to {etcd.address}" in done.stderr
     assert not etcd.requests

@@ -89,7 +89,7 @@ def test_no_method_reaches_the_cluster_even_if_it_catches_the_error(cluster, pla
         search(place, partial(send, cluster.url))
     assert not hasattr(caught.value, "wavetank_trace")
     assert "tank_default_cluster = true" in str(caught.value)
-    assert "pass self.kubeconfig" in str(caught.value)
+    assert "pass the attribute kubeconfig" in str(caught.value)
 
 
 def test_hypothesis_own_runner_is_guarded(cluster):

@@ -65,7 +65,7 @@ def test_the_server_of_a_mocks_kubeconfig_can_be_allowed(server, file):
         self.allow_connections(*allowed)
         send(server)
 
-    with pytest.raises(NotSimulated, match=r"if that server is a mock, call self.allow_conn"):
+    with pytest.raises(NotSimulated, match=r"if that server is a mock, call allow_conn"):
         once(go)
     once(lambda self: go(self, server.url))
     assert server.requests

@@ -22,7 +22,7 @@ from wavetank.stateful.guard.opened_kubeconfigs import opened_servers
 from wavetank.stateful.guard.origins import present_origin
 from wavetank.stateful.guard.refusal_text import at_present_line
 from wavetank.stateful.guard.simulated_address import (
-    OUTSIDE_PROCEDURE,
+    describe_outside_request,
     is_server_address,
     tell_parent,
 )
@@ -57,9 +57,9 @@ class Guard:
     """
 
     CHILD_REQUEST = (
-        "a child process has sent a request to the simulated server, which only Python code in a "
-        "@procedure can reach; use self.kubectl or a client library there, or test the program "
-        "with the fixture tank_cluster"
+        "a child process has sent a request to the simulated server, which only the test's own "
+        "Python code can reach; use the attribute kubectl or a client library there, or test the "
+        "program with the fixture tank_cluster"
     )
     """What the error says if a child process sends a request to the simulated server."""
 
@@ -138,9 +138,8 @@ class Guard:
             return
         name = format_address(address)
         self._refuse_action(
-            f"{action} {name}, where no schedule controls its requests; in a @procedure, use "
-            "self.api_url, self.kubeconfig or self.etcd_url, or for a mock "
-            f'self.allow_connections("{name}")'
+            f"{action} {name}, where no schedule controls its requests; use the attribute "
+            f'api_url, kubeconfig or etcd_url, or for a mock allow_connections("{name}")'
         )
 
     def _refuse_real_request(self) -> NoReturn:
@@ -150,7 +149,7 @@ class Guard:
         rule_run = execution and execution.rule_run
         if not (execution and rule_run and rule_run.is_procedure):
             has_served = is_served(os.environ.get("KUBECONFIG", ""))
-            self.refuse(_BEFORE_SERVED_CLUSTER if has_served else OUTSIDE_PROCEDURE)
+            self.refuse(_BEFORE_SERVED_CLUSTER if has_served else describe_outside_request())
         if execution.setup.has_address or not _is_in_own_code():
             self.refuse(STRAY_REQUEST)
         if execution.options.model == "raft":
@@ -197,7 +196,7 @@ class Guard:
             kubeconfig = "tank_cluster.kubeconfig"
         else:
             at_import = "set tank_default_cluster = true in pytest's configuration"
-            kubeconfig = "self.kubeconfig"
+            kubeconfig = "the attribute kubeconfig"
         lines = [
             f"{action}; the request was not sent",
             f"for a client that is configured at import, {at_import}",
@@ -205,9 +204,7 @@ class Guard:
             ON_PURPOSE,
         ]
         if possible_mock and present_execution(self._thread) is not None:
-            lines.append(
-                f'if that server is a mock, call self.allow_connections("{possible_mock}")'
-            )
+            lines.append(f'if that server is a mock, call allow_connections("{possible_mock}")')
         self._refuse_action("\n  ".join(lines))
 
     def _refuse_action(self, action: str) -> NoReturn:
@@ -215,9 +212,8 @@ class Guard:
         execution = present_execution()
         rule_run = execution and execution.rule_run
         name = "the test"
-        if rule_run and rule_run.is_procedure:
-            clients = rule_run.running_clients
-            name = "the procedure" if clients is None else clients.present.principal.name
+        if rule_run and rule_run.is_procedure and rule_run.running_clients is not None:
+            name = rule_run.running_clients.present.principal.name
         self.refuse(f"{name} {action}")
 
     def refuse(self, problem: str) -> NoReturn:

@@ -15,6 +15,7 @@ from wavetank.core.interception.host_names import LOOPBACK, format_address, norm
 from wavetank.core.processes.exiting import after_exit_handlers
 from wavetank.core.servers.kubeconfigs import write_kubeconfig
 from wavetank.stateful.runtime.callers import NotSimulated, users_line
+lazy from wavetank.stateful.calls.user_clock import present_execution
 
 _PORTS_OF_REAL_SERVERS = (2379, 6443)
 
@@ -25,11 +26,16 @@ _SHARE_PORT = getattr(socket, "SO_REUSEPORT", socket.SO_REUSEADDR)
 FORKED_REFUSAL = b"refused: "
 """How a message of :func:`tell_parent` begins, unlike any request."""
 
-OUTSIDE_PROCEDURE = (
-    "a library reaches the simulated server only from a @procedure; "
-    "move this request into one or into a test function that takes tank, "
-    "or use self.state, self.kubectl or self.etcd_client here"
-)
+
+def describe_outside_request() -> str:
+    """Return where a library may send requests, in the terms of the present test."""
+    execution = present_execution()
+    is_machine = execution is not None and not execution.definitions.is_function
+    where = "a @procedure" if is_machine else "a test that takes tank"
+    return (
+        f"a library reaches the simulated server only from {where}; move this request into one, "
+        "or use the attribute state, kubectl or etcd_client here"
+    )
 
 
 @cache
@@ -101,4 +107,4 @@ def lasting_folder() -> Path:
 
 def request_outside_procedure(caller: FrameType) -> NotSimulated:
     """Return the error for a request that the caller sends while no server runs."""
-    return NotSimulated(users_line(caller) + OUTSIDE_PROCEDURE)
+    return NotSimulated(users_line(caller) + describe_outside_request())
