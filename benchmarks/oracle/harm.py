@@ -80,7 +80,7 @@ class HarmFinder:
             yield "the longest durations", Assumptions(varying), ()
         hosts = {each.host for each in execution.run.actions if isinstance(each, HostOperation)}
         hosts |= {each.node for each in execution.run.actions if isinstance(each, WorkerOperation)}
-        pods = control_plane_of(execution.run.state).pods
+        pods = control_plane_of(execution.state).pods
         for duration, names in (("boot", sorted(hosts)), ("startup", pods), ("shutdown", pods)):
             for name in names if duration in varying else ():
                 yield "unequal durations", Assumptions((duration,), slow_peer=name), ()

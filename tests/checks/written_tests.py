@@ -8,7 +8,7 @@ import pytest
 from tests.stateful.apps import run_test
 from wavetank.stateful import runner
 from wavetank.stateful.functions.function import SearchedFunction
-from wavetank.stateful.functions.search import on_machine
+from wavetank.stateful.functions.machine import machine_of
 from wavetank.stateful.hypothesis_api.given_tests import inner_test
 
 
@@ -56,7 +56,7 @@ def on_written_machine(written, name, work):
         inputs=(),
         has_teardown=False,
     )
-    return on_machine(test, work, "", "")
+    return work(machine_of(test))
 
 
 def failed_check(written, name):

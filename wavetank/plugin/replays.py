@@ -22,7 +22,7 @@ from wavetank.plugin.tank_fixture import is_searched
 from wavetank.plugin.trace_origins import REPLAY_KEY, expects_failure
 from wavetank.stateful.base import MachineClass
 from wavetank.stateful.functions.function import SearchedFunction
-from wavetank.stateful.functions.search import on_machine
+from wavetank.stateful.functions.machine import machine_of_trace
 from wavetank.stateful.unittest_case import REPLAY_IN_PLACE
 
 
@@ -65,9 +65,8 @@ class Replay:
 
     def _replay_function(self, test: SearchedFunction) -> None:
         __tracebackhide__ = True
-        procedure = self._record.calls[0].rule if self._record.calls else ""
         with ending_on_interrupt():
-            on_machine(test, self._work, procedure, self.trace.invariant)
+            self._work(machine_of_trace(test, self.trace))
 
     def _replay_machine(self, machine: MachineClass) -> bool:
         """A ``runTest`` may run other machines too, and the trace's may have a new name."""

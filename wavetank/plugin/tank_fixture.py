@@ -22,10 +22,6 @@ FIXTURE_ERROR_KEY = pytest.StashKey[BaseException]()
 _PLUGIN = "wavetank.plugin.plugin"
 
 
-class LateFixture(BaseException):
-    """Ends a search, which starts again once that fixture has been set up."""
-
-
 def is_searched(item: pytest.Item) -> bool:
     """Return whether a test gets wavetank's ``tank``, and not the project's own fixture."""
     if not isinstance(item, pytest.Function):

@@ -1,7 +1,8 @@
 """Records which parts of a cluster a test's code uses, so that the search can vary those.
 
 A search begins as if the code used none. When a run has used a part that the set-up did not allow
-for, the search starts again with a wider set-up. No exception passes through the user's code.
+for, the search starts again with a wider set-up (``core/restarts.py``).
+Recording a use raises nothing.
 """
 
 from __future__ import annotations
@@ -20,16 +21,21 @@ from wavetank.search.reduction.reads import WatchedState
 
 
 class Use(Flag):
-    """Code singles out a host, depends on the holder of the Leases or on pods, boots a host,
-    asks for a client of etcd, or reads an address for client libraries.
-    """
+    """What a test's code needs of the set-up."""
 
-    HOSTS = auto()
-    LEASES = auto()
-    PODS = auto()
-    BOOTS = auto()
-    ETCD_CLIENT = auto()
-    ADDRESS = auto()
+    HOSTS = auto()  # it singles out a host
+    LEASES = auto()  # it depends on who holds the Leases
+    PODS = auto()  # it depends on pods
+    BOOTS = auto()  # it boots a host
+    ETCD_CLIENT = auto()  # it asks for a client of etcd
+    ADDRESS = auto()  # it reads an address for client libraries
+
+    CLAIM = auto()  # it has a claim or an invariant; the others say of which kind
+    DEADLINE = auto()  # with ``within``
+    PATTERN = auto()  # about each object that matches a pattern, so it may read any
+    REQUESTS = auto()  # ``requests_succeed``
+    CONTROL_PLANE = auto()  # such as ``writes_succeed``
+    RECONCILING = auto()  # ``controllers_reconcile``
 
 
 NO_USE = Use(0)

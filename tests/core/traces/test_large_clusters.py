@@ -96,7 +96,7 @@ def test_drift_is_seen_with_either_kind_of_digest(start):
     cluster = start(1)
     trace = trace_of(cluster)
     assert all(each.startswith(TREE_PREFIX) for each in trace.digests)
-    model = cluster._wavetank.run.model
+    model = cluster._wavetank.model
     states = [initial_state(model, trace.config)]
     for action in trace.actions:
         states.append(state_after(model, states[-1], action))

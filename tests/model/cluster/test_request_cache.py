@@ -32,7 +32,7 @@ def test_every_state_of_a_timeline_has_its_own_result(app, disturbances):  # noq
     for steps in (disturbances, execution.time.schedule.play_out()):
         for action in steps:
             execution.advance(action, as_is=True)
-            state = execution.run.state
+            state = execution.state
             results.add(cached := state.failing_requests("web"))
             assert cached == state.failing_requests(state.get("Service", "web"))  # not cached
     assert len(results) > 1

@@ -132,7 +132,7 @@ def outcome(start, check, change, seconds):
         change(cluster)
         cluster.run_for(60)
     message = re.sub(r"0x\w+", "", str(caught.value))
-    return len(cluster._wavetank.run.actions), cluster.state.clock, message
+    return cluster._wavetank.step_count, cluster.state.clock, message
 
 
 @pytest.mark.costly

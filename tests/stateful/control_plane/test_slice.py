@@ -109,7 +109,7 @@ def test_an_outage_near_the_limit_leaves_the_slice(three_hosts):
         assert machine.inject("crash", machine.state.leader())
         with pytest.raises(OutsideSlice) as raised:
             machine.run_for(10)
-    assert raised.value.reads.everything == "has an outage near the limit of writes_resume"
+    assert raised.value.need.everything == "has an outage near the limit of writes_resume"
 
 
 @pytest.mark.costly

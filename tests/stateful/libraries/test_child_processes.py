@@ -48,7 +48,13 @@ def write_in_fork(self):
     run_in_fork(lambda: self.write("2"))
 
 
-@pytest.mark.parametrize("start_child", [run_kubectl, run_script, write_in_fork])
+def delete_with_the_built_in_client_in_fork(self):
+    run_in_fork(lambda: self.kubectl.delete("deployment/web"))
+
+
+@pytest.mark.parametrize(
+    "start_child", [run_kubectl, run_script, write_in_fork, delete_with_the_built_in_client_in_fork]
+)
 def test_the_request_of_a_child_is_an_error_even_if_its_exit_code_is_ignored(start_child):
     def go(self):
         self.prepare()

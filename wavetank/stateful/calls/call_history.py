@@ -28,6 +28,7 @@ class CallHistory:
     - ``healed_fault``: a fault that a procedure's first call after it repairs, or None.
     - ``watches``: the watches of etcd that the user's code has opened.
     - ``has_untried_silence``: whether a library has had a watch, without ``silent_watches``.
+    - ``allowed_addresses``: the real servers that the code has named in ``allow_connections``.
     """
 
     def __init__(self) -> None:
@@ -40,6 +41,7 @@ class CallHistory:
         self.healed_fault: Action | None = None
         self.watches: list[EtcdWatch] = []
         self.has_untried_silence = False
+        self.allowed_addresses: set[str] = set()
         self._watch_timeouts: dict[str, int] = {}
         self._on_last_injection: Callable[[], None] = lambda: None
 
@@ -66,6 +68,10 @@ class CallHistory:
     def note_watch(self, watch: EtcdWatch) -> None:
         """Record that the user's code has opened a watch."""
         self.watches.append(watch)
+
+    def allow_address(self, address: str) -> None:
+        """Let the run's code connect to a real server."""
+        self.allowed_addresses.add(address)
 
     def note_untried_silence(self) -> None:
         """Record that a library has opened a watch which the search may not silence."""

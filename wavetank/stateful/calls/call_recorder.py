@@ -190,21 +190,8 @@ class CallRecorder:
     def wait_as_call(self, name: str, seconds: int) -> None:
         """Record a wait that is no call of the user's, and let the time pass."""
         with self._in_call(self.new_record(name, ())) as call:
-            self._pass_time(seconds)
+            self._rule_run.pass_time(seconds)
             call.record.result = ""
-
-    def _pass_time(self, seconds: int) -> None:
-        """Take the steps of a wait that the user's code has not asked for."""
-        __tracebackhide__ = True
-        time = self._execution.time
-        if (
-            self._options.has_fixtures
-            and self._rule_run.clients
-            and self._rule_run.clients.has_threads
-        ):
-            time.run_for(seconds)
-        else:
-            time.take_fair_steps(time.timing.run_for(seconds))
 
     def read_in_client[T](self, read: Callable[[], T], caller: FrameType) -> T:
         """Read the state as a call of the running client, at which nothing can be injected."""
@@ -234,8 +221,8 @@ class CallRecorder:
     def _make_call(self, name: CallName, caller: FrameType, site: CallSite) -> Iterator[CallRecord]:
         __tracebackhide__ = True
         self._continue_unwinding(caller)
-        if self._rule_run.is_procedure:
-            self._rule_run.foreign_clocks.look()
+        if (process := self._rule_run.process) is not None:
+            process.foreign_clocks.look()
         record = self._begin_call(name, caller)
         if site:
             record.site = record.stack = site
@@ -249,7 +236,7 @@ class CallRecorder:
                 yield record
             self._pass_held_write(call.place(When.AFTER), record)
         except Exception as error:
-            if self._options.is_procedure and self._rule_run._errors.is_violation(error):
+            if self._options.is_procedure and self._rule_run.errors.is_violation(error):
                 self._rule_run.stopper.note_error(error)
             else:
                 record.result = f"raised {type(error).__name__}"
@@ -277,7 +264,7 @@ class CallRecorder:
             if self._rule_run.clients is not None and method_of(name) != "concurrently":
                 self._rule_run.clients.watchdog.note_procedures_call()
                 self._rule_run.clients.interrupter.pass_procedures_point(record, When.BEFORE)
-                record.note_start(self.second, len(self._execution.run.actions))
+                record.note_start(self.second, self._execution.step_count)
             return record
         self._rule_run.check_deadline()
         self._loops.note_progress()
@@ -288,7 +275,7 @@ class CallRecorder:
             self._rule_run.runtime.timeouts.note_call(self._rule_run.clients.present, record)
         self._rule_run.clients.watchdog.note_call(record, caller)
         self._rule_run.clients.interrupter.before_call(record)
-        record.note_start(self.second, len(self._execution.run.actions))
+        record.note_start(self.second, self._execution.step_count)
         return record
 
     def _note_stack(self, stack: Sequence[SourceLine], caller: FrameType) -> None:
@@ -305,8 +292,8 @@ class CallRecorder:
             return
         execution = self._execution
         self.call = None
-        self._pass_time(seconds)
-        self.call = call._replace(clock=execution.time.clock, steps=len(execution.run.actions))
+        self._rule_run.pass_time(seconds)
+        self.call = call._replace(clock=execution.time.clock, steps=execution.step_count)
         call.record.note_start(self.second, self.call.steps)
 
     def _place_before(self, record: CallRecord) -> Place:
@@ -352,7 +339,7 @@ class CallRecorder:
         assert self.call is not None
         if self._lists_calls:  # the calls of the clients stand for the result of `concurrently`
             self.noted(None if method_of(self.call.record.name) == "concurrently" else result)
-        if self._options.is_procedure and len(self._execution.run.actions) > self.call.steps:
+        if self._options.is_procedure and self._execution.step_count > self.call.steps:
             self._rule_run.injector.visit(self.call.place(When.AFTER))
 
     def noted[T](self, result: T) -> T:
@@ -407,7 +394,7 @@ class CallRecorder:
     def new_record(self, name: str, site: CallSite) -> CallRecord:
         """Return the record of a call that begins now."""
         is_of_fixture = self._rule_run.stage is Stage.FIXTURES or self._is_in_fixtures_task
-        steps = len(self._execution.run.actions)
+        steps = self._execution.step_count
         home = self._rule_run.log.file or self._rule_run.file
         return CallRecord(name, site, self.second, steps, is_of_fixture=is_of_fixture, home=home)
 
@@ -453,31 +440,29 @@ class CallRecorder:
     def note_step(self) -> None:
         """Record which client, if any, is about to take an action."""
         if self.call is not None and self.call.record.client:
-            self._rule_run.log.client_calls[len(self._execution.run.actions)] = self.call.record
+            self._rule_run.log.client_calls[self._execution.step_count] = self.call.record
 
     def note_loss(self, *, is_reply: bool) -> None:
         """Record that the request of the present call, or its reply, does not arrive."""
         assert self.call is not None
-        self._rule_run.log.losses.append(
-            (len(self._execution.run.actions), self.call.record, is_reply)
-        )
+        self._rule_run.log.losses.append((self._execution.step_count, self.call.record, is_reply))
 
     def _pass_held_write_before(self, call: CallRecord) -> None:
         """This place differs from that after the last call only by a read of the state."""
         __tracebackhide__ = True
-        steps = len(self._execution.run.actions)
+        steps = self._execution.step_count
         if (
             self._rule_run.injector.held_write is not None
-            and self._execution.steps_before_read == steps
+            and self._execution.reads.steps_before_last == steps
         ):
             self._pass_held_write(self._place_before(call), call)
-            call.note_start(self.second, len(self._execution.run.actions))
+            call.note_start(self.second, self._execution.step_count)
 
     def _pass_held_write(self, place: Place, call: CallRecord) -> None:
         """Let the held write arrive as a call of its own, if that is planned here."""
         __tracebackhide__ = True
         if (held := self._rule_run.injector.arriving_write(place, call)) is not None:
-            record = held.new_record(self.second, len(self._execution.run.actions))
+            record = held.new_record(self.second, self._execution.step_count)
             with self._in_call(record):
                 self._rule_run.injector.record(Injection(place, Interruption.LATE_WRITE))
                 held.arrive(self._execution, record, place.when)

@@ -78,12 +78,17 @@ class Injector:
         call = self._rule_run.calls.call
         if call is None or call.record.is_of_fixture:
             return None
-        return None if self._spared and self._rule_run.scheduler.present in self._spared else call
+        return None if self._spared and self._present_task in self._spared else call
+
+    @property
+    def _present_task(self) -> Task:
+        assert self._rule_run.process is not None
+        return self._rule_run.process.begin_scheduling().present
 
     @contextmanager
     def sparing(self) -> Iterator[None]:
         """Inject nothing into the calls that the running task makes in the block."""
-        task = self._rule_run.scheduler.present
+        task = self._present_task
         self._spared.add(task)
         try:
             yield
@@ -119,14 +124,15 @@ class Injector:
                 return self.visit(place)
             if each.event is Interruption.KILL and self._may_kill:
                 self.record(each)
-                self._rule_run.kill()
+                assert self._rule_run.process is not None
+                self._rule_run.process.kill()
             if isinstance(each.event, Interruption):
                 continue
             if why_not_enabled(run.model, run.state, each.event) is None:
                 self.record(each)
                 return each.event
         if self.place_list is not None:
-            kills_client = self._may_kill and self._rule_run.client_restart is not None
+            kills_client = self._may_kill and self._client_restart is not None
             self.place_list.note(
                 place, call.position, may_kill=self._may_kill, kills_client=kills_client
             )
@@ -179,9 +185,14 @@ class Injector:
 
     @property
     def _may_kill(self) -> bool:
-        restarts = self._options.restart_after, self._rule_run.client_restart
+        restarts = self._options.restart_after, self._client_restart
         is_in_function = self._rule_run.stage is Stage.FUNCTION
         return restarts != (None, None) and is_in_function and not self.has_killed
+
+    @property
+    def _client_restart(self) -> float | None:
+        process = self._rule_run.process
+        return None if process is None else process.client_restart
 
     def _early_repairs(self) -> list[Action]:
         return early_repairs(self._execution, self._options, self._log.injected)
@@ -272,7 +283,7 @@ class Injector:
     def record_interruption(self, planned: Injection, actual: Injection, call: CallRecord) -> None:
         """Record that a client is about to be interrupted before or after a call."""
         record = evolve(call, injected=[], answered=None, interrupted=call)
-        record.note_start(self._rule_run.calls.second, len(self._execution.run.actions))
+        record.note_start(self._rule_run.calls.second, self._execution.step_count)
         self._log.records.append(record)
         self._pending[self._pending.index(planned)] = actual
         self.record(actual, record)
@@ -286,7 +297,7 @@ class Injector:
             assert self._rule_run.calls.call is not None
             call = self._rule_run.calls.call.record
         is_second_run = self.has_killed and self._log.killed_client in (0, call.client)
-        restart = self._rule_run.client_restart if injection.event is Interruption.KILL else None
+        restart = self._client_restart if injection.event is Interruption.KILL else None
         if restart is not None:
             self._log.killed_client = call.client
             call.is_killed = True
@@ -298,7 +309,7 @@ class Injector:
             seconds = self._options.restart_after if restart is None else format_seconds(restart)
             text += f", and runs again {seconds} s later"
         interruption = injection.event if isinstance(injection.event, Interruption) else None
-        steps = len(execution.run.actions)
+        steps = execution.step_count
         source = tuple(map(str, call.site))
         self._log.injected.append(
             InjectionRecord(injection.place, steps, interruption, text, source)

@@ -39,7 +39,7 @@ class RuleErrors:
         self._rule = rule
         self._log = log
         self._running = execution.running
-        self._first_step = len(execution.run.actions)
+        self._first_step = execution.step_count
 
     def is_violation(self, error: BaseException) -> bool:
         """Return whether an error comes from a claim or an invariant."""

@@ -6,16 +6,13 @@ import ast
 import linecache
 from collections.abc import Callable
 from functools import cache, partial
-from inspect import Parameter, Signature, iscoroutinefunction, isgeneratorfunction, unwrap
+from inspect import iscoroutinefunction, isgeneratorfunction, unwrap
 from types import CodeType
 from typing import TYPE_CHECKING, Any
 
-from hypothesis.stateful import invariant
-
 from wavetank.core.errors import BadInput
 from wavetank.model.signatures import signature
-from wavetank.stateful.claims.claims import Claim
-from wavetank.stateful.claims.own_invariants import within_seconds
+from wavetank.stateful.claims.claims import Check, Claim
 from wavetank.stateful.user_code.assertions import is_check
 from wavetank.stateful.user_code.user_source import function_at
 
@@ -78,25 +75,21 @@ class StateClaim(Claim):
             )
         return result is True
 
-    def as_invariant(self, name: str, owner: type) -> Callable[..., None]:
-        """Return a method with ``@invariant``. Each run of a test function has its own closure."""
+    @property
+    def as_member(self) -> str:
+        """What to write in the body of a class in place of a call of ``claim``."""
+        return "an @invariant"
 
+    def _new_check(self, name: str) -> Check:
         def check(machine: ModelMachine[Any]) -> None:
             __tracebackhide__ = True
-            claim = machine._wavetank.made_claims.get(name, self)
-            assert isinstance(claim, StateClaim)
-            if claim.evaluate(machine.state):
-                machine._wavetank.own_invariants.asserted.add(name)
+            if self.evaluate(machine.state):
+                checker = machine._wavetank.own_invariants
+                checker.asserted.add(name)
 
-        check.__name__ = name
-        check.__qualname__ = f"{owner.__qualname__}.{name}"
-        check.__module__ = owner.__module__
         check.__doc__ = _innermost(self.function).__doc__ if self._name != UNNAMED else None
         vars(check)["__wrapped__"] = _innermost(self.function)  # reports name its lines and queries
-        vars(check)["__signature__"] = Signature(
-            [Parameter("machine", Parameter.POSITIONAL_OR_KEYWORD)]
-        )
-        return invariant()(check if self.within is None else within_seconds(self.within)(check))
+        return check
 
 
 def _innermost(function: Callable[..., Any]) -> Callable[..., Any]:

@@ -38,7 +38,7 @@ class ApiCall:
     """
 
     def __init__(self, execution: Execution[Any], request: SendClientRequest) -> None:
-        plane = control_plane_of(execution.run.state)
+        plane = control_plane_of(execution.state)
         self.server = request.server
         self.sent = plane.clock
         self._execution = execution
@@ -48,14 +48,14 @@ class ApiCall:
     @property
     def _received(self) -> ReceivedResponse | None:
         self._execution.note_read()
-        client = control_plane_of(self._execution.run.state).processes[api_client_name(self.server)]
+        client = control_plane_of(self._execution.state).processes[api_client_name(self.server)]
         received: ReceivedResponse | None = client.memory.get(self._number)
         self._report(received)
         return received
 
     def _report(self, received: ReceivedResponse | None) -> None:
         """Record that the test has read this call, for the cause of a failure."""
-        state = self._execution.run.state
+        state = self._execution.state
         outcome = "no response yet"
         if received is not None:
             error = received.response.message and f": {received.response.message}"
@@ -95,7 +95,7 @@ class ApiCall:
     @rule_call
     def wait(self) -> ApiCall:
         """Let time pass until the request has its response or times out. Return this call."""
-        timeout = topology_of(control_plane_of(self._execution.run.state)).request_timeout
+        timeout = topology_of(control_plane_of(self._execution.state)).request_timeout
         self._execution.time.run_until(lambda: self._received, self.sent + timeout)
         return self
 
@@ -112,7 +112,7 @@ class ApiCall:
 
 def _names_of(execution: Execution[Any], config_maps: list[Any]) -> tuple[str, ...]:
     """Return the names of those in the client's namespace, without the system's own."""
-    config = control_plane_of(execution.run.state).config
+    config = control_plane_of(execution.state).config
     metadata = (each.metadata for each in without_system_objects(config, tuple(config_maps)))
     return tuple(each.name for each in metadata if each.namespace == CLIENT_NAMESPACE)
 
@@ -177,7 +177,7 @@ class ApiClient:
     @property
     def _plane(self) -> ControlPlane:
         self._execution.note_read()
-        return control_plane_of(self._execution.run.state)
+        return control_plane_of(self._execution.state)
 
     def create(self, name: str, *, size: int = 0, wait: bool = True) -> ApiCall:
         """Create a ConfigMap with ``size`` bytes of data."""

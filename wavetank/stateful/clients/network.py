@@ -27,6 +27,7 @@ from wavetank.core.traces.places import (
     WatchBreak,
     When,
 )
+from wavetank.stateful.guard.guard import refuse_request_of_fork
 
 if TYPE_CHECKING:
     from wavetank.stateful.calls.concurrency.client_log import Absence
@@ -102,6 +103,7 @@ def exchange[T](execution: Execution[Any], request: Request[T]) -> T:
     __tracebackhide__ = True
     rule_run = execution.rule_run
     assert rule_run is not None
+    refuse_request_of_fork(rule_run)
     injector = rule_run.injector
     began = execution.time.now
     if (seconds := _failure_by_cut_off(execution, request, began)) is not None:
@@ -112,9 +114,9 @@ def exchange[T](execution: Execution[Any], request: Request[T]) -> T:
     if may_lose_request and (error := _inject_error(injector, request, When.BEFORE)):
         return _answer_with_error(execution, request, error, None)
 
-    steps = len(execution.run.actions)
+    steps = execution.step_count
     reply = request.send()
-    has_acted = len(execution.run.actions) > steps
+    has_acted = execution.step_count > steps
     may_lose_reply = has_acted and injector.may_lose and bool(reply)
     if may_lose_reply and (lost := injector.inject(Interruption.LOST_REPLY, When.AFTER)):
         return time_out(execution, request, _planned_seconds(request, lost), reply)

@@ -20,8 +20,8 @@ def slowest_member(execution: Execution[EtcdState], usual: MemberId) -> MemberId
     A client that knows all endpoints may ask any of them (``round_robin`` in
     client/v3/internal/resolver/resolver.go).
     """
-    lag = execution.follower_lag
-    state = execution.run.state
+    lag = execution.time.follower_lag
+    state = execution.state
     now = execution.time.now
     revision = state.running_server(usual).store.revision
     lags = {
@@ -44,8 +44,8 @@ def stale_reply(
     it can.
     """
     rule_run = execution.rule_run
-    lag = execution.follower_lag
-    state = execution.run.state
+    lag = execution.time.follower_lag
+    state = execution.state
     now = execution.time.now
     if rule_run is None or member == state.leader():
         return None

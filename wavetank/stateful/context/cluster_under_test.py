@@ -8,6 +8,7 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.core.errors import BadInput
+from wavetank.core.restarts import Restart, restarting
 from wavetank.engine.setups import Setups
 from wavetank.engine.slices import Reduction
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
@@ -31,6 +32,7 @@ class ClusterUnderTest:
     def __init__(self, load: Callable[[], MachineSetup], uses: Uses) -> None:
         self._load = load
         self.uses = uses
+        self._can_restart = False
         self.set_up_again()
 
     @property
@@ -72,13 +74,35 @@ class ClusterUnderTest:
         return True
 
     def call_widening[T](self, work: Callable[[], T]) -> T:
-        """Call ``work``, and again if it was refused something that a wider set-up has."""
-        while True:
+        """Call ``work``, and again with a wider set-up whenever one of its runs has needed that."""
+        __tracebackhide__ = True
+
+        def attempt(need: Use | None) -> T:
+            __tracebackhide__ = True
+            if need is not None:
+                self.widen()
             try:
                 return work()
-            except BadInput:
-                if not (self.uses.has_wrong_start and self.widen()):
-                    raise
+            except BadInput:  # a run was refused something, such as an address
+                self.restart_if_wrong_start()
+                raise
+
+        could_restart = self._can_restart
+        self._can_restart = True
+        try:
+            return restarting(Use, attempt)
+        finally:
+            self._can_restart = could_restart
+
+    def restart_if_narrow(self) -> None:
+        """In :meth:`call_widening`, start again if a run has used more than the set-up allows."""
+        if self._can_restart and self.uses.new:
+            raise Restart(self.uses.new)
+
+    def restart_if_wrong_start(self) -> None:
+        """Like :meth:`restart_if_narrow`, but only if even a failure would not count."""
+        if self.uses.has_wrong_start:
+            self.restart_if_narrow()
 
     def setup(self) -> MachineSetup:
         """Return the set-up with the shortest durations and the default placement."""

@@ -14,7 +14,8 @@ from hypothesis import Phase, core, settings
 from wavetank.core.context_variables import setting
 from wavetank.core.defects.bank import defect_named, put_back
 from wavetank.core.processes.garbage_collection import reduced_gc_frequency
-from wavetank.stateful.claims.claims import instance_claims
+from wavetank.stateful.claims.claim_uses import SeenClaims
+from wavetank.stateful.claims.claims import Check, instance_claims
 from wavetank.stateful.claims.subject_records import SubjectRecords
 from wavetank.stateful.context.case_failures import FailureLog
 from wavetank.stateful.context.cluster_under_test import ClusterUnderTest
@@ -41,7 +42,7 @@ from wavetank.stateful.passes.statistics import (
     withdraw_totals,
 )
 from wavetank.stateful.runtime.callers import NotSimulated
-from wavetank.stateful.uses import Uses
+from wavetank.stateful.uses import Use, Uses
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import MachineClass, ModelMachine
@@ -61,6 +62,7 @@ class MachineTest:
     - ``defaults``: those of a new run, or of the trace that it replays.
     - ``skipped_checks``: the reference checks that have failed, and that it goes on without.
     - ``uses``: the parts of the cluster that its code uses. The set-up depends on them.
+    - ``claims``: those that the runs of a test function have made.
     - ``cluster``: its set-ups.
     - ``availability``: the worst that its timelines have measured, if it wants margins.
     - ``random_runs``, ``subjects``, ``failures``, ``refusals``: what several phases share. What
@@ -85,6 +87,7 @@ class MachineTest:
         self.defaults = defaults
         self.skipped_checks = skipped_checks
         self.uses = Uses()
+        self.claims = SeenClaims()
         self.cluster = ClusterUnderTest(self._load_setup, self.uses)
 
         self._totals: MachineTotals | None = None
@@ -249,6 +252,17 @@ class MachineTest:
     def definitions(self) -> MachineDefinitions:
         """The user's rules, invariants and ``teardown``."""
         return definitions_of(self.machine)
+
+    @property
+    def checks(self) -> dict[str, Check]:
+        """The class's invariants, and the claims that its runs have made so far, by name."""
+        functions = (each.function for each in self.definitions.invariants)
+        return {each.__name__: each for each in functions} | self.claims.checks
+
+    @property
+    def claimed(self) -> Use:
+        """What the present set-up knows of those checks."""
+        return self.definitions.claimed_under(self.uses)
 
     @property
     def wants_fair_time(self) -> bool:

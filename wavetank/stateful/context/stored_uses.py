@@ -54,6 +54,6 @@ def replay_trace_widening(test: MachineTest, trace: Trace) -> ReplayResult:
     return replay_widening(
         test,
         Assumptions.from_words(trace.machine.assumptions),
-        lambda: replay_on_machine(test.machine, trace, test.uses),
+        lambda: replay_on_machine(test, trace),
         lambda result: result.outcome == "same",
     )

@@ -44,7 +44,7 @@ class FollowerLag:
 
     def _note_stores(self, execution: Execution[EtcdState]) -> None:
         """A member that has restarted passes through stores that it has left behind long ago."""
-        for member, server in execution.run.state.servers():
+        for member, server in execution.state.servers():
             latest = self._latest.setdefault(member, server.store)
             if server.store is not latest and server.store.revision >= latest.revision:
                 now = execution.time.now

@@ -71,7 +71,7 @@ def reject_swallowed_violation(execution: Execution[Any]) -> None:
 
 def _has_other_checks(execution: Execution[Any]) -> bool:
     return (
-        bool(execution.own_invariants.invariants)
+        execution.has_own_invariants
         or execution.definitions.has_teardown
         or any(map(is_user_declared, execution.run.checker.invariants))
     )

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from copy import copy
 from enum import Enum, auto
 from typing import TYPE_CHECKING, Any
 
@@ -89,7 +90,7 @@ class Journal:
 
     def note_step(self, action: Action) -> None:
         """Record the step that the run is about to take."""
-        model = self._execution.run.model
+        model = self._execution.model
         is_own = is_disturbance(model, action)
         if is_own and (deleted := _deleted_object(self._execution.plane, action)) is not None:
             self._note_deletion(deleted)
@@ -108,7 +109,7 @@ class Journal:
     def note_healed(self, repairs: Iterable[Action]) -> None:
         """Record those repairs that will look like routine work, such as a probe that passes."""
         for each in repairs:
-            if is_fair_work(self._execution.run.model, each):
+            if is_fair_work(self._execution.model, each):
                 self._add(each)
 
     def note_claims(self) -> None:
@@ -151,7 +152,8 @@ class Journal:
     def _ending(self) -> Ending:
         is_excused = self._open_pauses or self._has_left_pause
         entries = (*self._entries, self._entry(Mark.END_OF_TEST))
-        return Ending(entries, None if is_excused else self._execution.fork())
+        execution = self._execution
+        return Ending(entries, None if is_excused else execution.fork(copy(execution.machine)))
 
     def _add(self, event: Action | RequestClaim | Mark) -> None:
         self._entries.append(self._entry(event))

@@ -27,7 +27,7 @@ def log_of_last_call(machine: ModelMachine[Any], script: MachineScript) -> RuleL
     with suppress(InvalidScript, OutsideSlice):
         run_script_on_new_machine(instance, unended)
     reset_hypothesis_targets()
-    spans = (each for each in execution.spans if each.entry == script.entries[-1])
+    spans = (each for each in execution.script.spans if each.entry == script.entries[-1])
     return next((each.log for each in spans if each.log is not None), None)
 
 
@@ -41,6 +41,6 @@ def why_last_call_is_not_made(machine: ModelMachine[Any], script: MachineScript)
         return str(error)
     finally:
         reset_hypothesis_targets()
-    if any(each.entry == script.entries[-1] for each in execution.spans):
+    if any(each.entry == script.entries[-1] for each in execution.script.spans):
         return ""
     return f"{failure.name} fails" if failure else execution.calls.first_skipped

@@ -25,6 +25,6 @@ def raise_if_model_has_crashed(execution: Execution[Any]) -> None:
         return
     own = execution.definitions
     has_own_code = own.rules or own.invariants or is_plain_test(execution.machine)
-    is_changed = execution.options.defect or has_user_extensions(execution.run.model.name)
+    is_changed = execution.options.defect or has_user_extensions(execution.model.name)
     if has_own_code and not is_changed:
         raise InternalError(describe_bug(f"in a step of the model: {finding.evidence[0]}"))

@@ -25,6 +25,7 @@ from wavetank.stateful.execution.scripts import MachineScript
 from wavetank.stateful.options.assumed_times import assumed_times
 from wavetank.stateful.options.machine_setup import OtherCluster, setup_in
 from wavetank.stateful.runtime.run_status import RunMode
+from wavetank.stateful.user_code.machine_attributes import note_built_in_attributes
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine
@@ -56,7 +57,7 @@ def new_execution(original: Execution[Any], config: Any) -> Execution[Any]:
     setup.known.is_frozen = True
     script = MachineScript((), start=start, fair_time=True)
     execution = machine._wavetank = Execution(machine, setup, RunMode.REPLAY, script)
-    execution.note_built_in_attributes(vars(machine))
+    note_built_in_attributes(machine, vars(machine))
     for name in execution.definitions.initializers:  # their steps are in the journal
         execution.checks.end_rule(name)
     execution.begin_script()
@@ -99,7 +100,7 @@ def _repeat_action(execution: Execution[Any], action: Action, original: ControlP
     if action in schedule.outages.held:
         repairs = _with_added_processes(action, schedule.outages.held, original)
         execution.time.take_fair_steps(schedule.heal(repairs))
-    elif is_disturbance(execution.run.model, action):
+    elif is_disturbance(execution.model, action):
         execution.advance_if_enabled(action, as_is=True)
 
 

@@ -32,5 +32,5 @@ class SharedSteps:
         without_targets = run.readings, evolve(run.readings, unreached=())
         _, readings = self.readings.setdefault(id(run.readings), without_targets)
         run.use_checker(self.checker, readings)
-        machine._wavetank.step_cache = self.known
+        machine._wavetank.share_steps(self.known)
         self.known.make_room()

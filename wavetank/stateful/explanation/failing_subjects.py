@@ -200,7 +200,7 @@ def add_packing_to_summary(test: MachineTest) -> None:
 
 def _describe_packing(test: MachineTest) -> Iterator[str]:
     for name, selection in test.subjects.selections.items():
-        subjects = subjects_of(getattr(test.machine, name))
+        subjects = subjects_of(test.checks[name])
         if subjects is not None and subjects.needs_pods:
             spread = _never_packed(test, selection)
             total = len(selection.checked)

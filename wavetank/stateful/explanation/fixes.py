@@ -276,7 +276,7 @@ class _MachineTrials:
 def _claim_keys(test: MachineTest, machine: ModelMachine[Any]) -> set[str]:
     """Return a key for each invariant, or for each of its subjects if it has some."""
     names = {each.function.__name__ for each in machine._wavetank.own_invariants.invariants}
-    keys = names - test.subjects.selections.keys()
+    keys = (names | test.checks.keys()) - test.subjects.selections.keys()
     for name, selection in test.subjects.selections.items():
         keys.update(deadline_key(name, subject) for subject in selection.checked)
     return keys

@@ -131,7 +131,7 @@ class _Shrinker:
     def _with_plainest_draws(self) -> MachineFailure:
         """Return a random run's failure with the plainest durations and placement that it has."""
         found = self._found
-        drawn = self._machine._wavetank.start
+        drawn = self._machine._wavetank.script.start
         if not isinstance(drawn, Assumptions) or found.start != drawn:
             return found
 

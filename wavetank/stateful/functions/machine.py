@@ -1,23 +1,25 @@
-"""Builds the machine of a test function, from the options of its marks."""
+"""The class of ``tank`` in one test function.
+
+Options are class attributes, so each test gets a subclass of ``Tank``, or of its option
+``machine``. The marks give the attributes, and the only rule is a procedure that runs the test.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from functools import partial
-from inspect import Parameter, Signature, unwrap
+from collections.abc import Callable, Mapping
+from functools import partial, wraps
+from inspect import unwrap
 from typing import Any
 
-from attrs import evolve
 from hypothesis.errors import InvalidDefinition
 from hypothesis.strategies import SearchStrategy
 
 from wavetank.core.errors import BadInput, did_you_mean
+from wavetank.core.traces.trace import Trace
 from wavetank.stateful.base import MachineClass, ModelMachine
-from wavetank.stateful.claims.claims import Claim
-from wavetank.stateful.functions.claims import KnownClaims
 from wavetank.stateful.functions.function import SearchedFunction
 from wavetank.stateful.functions.run import FunctionRun
-from wavetank.stateful.hypothesis_api.given_tests import inner_test
+from wavetank.stateful.hypothesis_api.given_tests import given_strategies, inner_test
 from wavetank.stateful.machines import NetworkMachine, Tank
 from wavetank.stateful.options.definitions import definitions_of
 from wavetank.stateful.options.mistakes import check_function, option_names
@@ -27,26 +29,25 @@ from wavetank.stateful.pass_warnings import FUNCTION_ATTRIBUTE, causes_of
 from wavetank.stateful.procedures import declare_procedure, procedure_options
 from wavetank.stateful.user_code.user_source import is_library_class
 
+type Strategies = Mapping[str, SearchStrategy[Any]]
+
 MARK = "@pytest.mark.tank"
 
 _PROCEDURE_OPTIONS = ("lost_replies", "restart_after", "silent_watches", "within")
 
 _DEFAULTS = {"start_converged": True, "faults": {}, "user_operations": (), "check_model": False}
-"""Each applies if the class has that option, and the user has not set it."""
+"""The options of a test function, if its class has them and the user has not set them."""
 
 _KEYWORDS_OF_RULES = ("target", "targets")
-"""No argument of a rule can have one of these names."""
+"""Hypothesis's ``@rule`` takes these itself, so no argument of a rule can have such a name."""
 
 
 def machine_of(
-    test: SearchedFunction,
-    claims: KnownClaims,
-    strategies: Mapping[str, SearchStrategy[Any]],
-    name: str = "",
+    test: SearchedFunction, strategies: Strategies | None = None, name: str = ""
 ) -> MachineClass:
-    """Return a new class. Its procedure has the ``name``, by default that of the function.
+    """Return a new class for a test. Raises ``BadInput`` for a wrong option.
 
-    Raises ``BadInput`` for a wrong option.
+    ``strategies`` replace those of ``@given``, and ``name`` that of the function.
     """
     options = dict(test.options)
     base = _base_class(options.pop("machine", Tank))
@@ -54,45 +55,51 @@ def machine_of(
     _require_known(base, options)
     function = inner_test(test.function)
     name = name or function.__name__
-    runs: dict[int, FunctionRun] = {}
-
-    def run(machine: ModelMachine[Any], /, **arguments: Any) -> None:
-        __tracebackhide__ = True
-        runs[id(machine)] = FunctionRun(test, machine, claims, checked)
-        try:
-            runs[id(machine)].run({key: arguments[_rule_keyword(key)] for key in strategies})
-        finally:
-            del runs[id(machine)]
-
-    def add_claim(machine: ModelMachine[Any], claim: Claim) -> None:
-        __tracebackhide__ = True
-        runs[id(machine)].add_claim(claim)
-
-    arguments = {_rule_keyword(key): each for key, each in strategies.items()}
-    _stand_for(run, function, name, arguments)
-    body = {
+    strategies = strategies or given_strategies(test.function)
+    members = {
         **_as_methods(base),
         **_defaults_for(base),
         **options,
         "built_in_rules": False,
+        name: _procedure_for(function, name, rule_options, strategies),
         FUNCTION_ATTRIBUTE: True,
+        "_wavetank_new_procedure_run": staticmethod(partial(FunctionRun, test)),
+        # Reports name the test's file and line as those of the class.
+        "__qualname__": test.title,
         "__module__": test.module,
         "__firstlineno__": unwrap(function).__code__.co_firstlineno,
-        # This is for whatever reads the code of a class. The claims in a tuple would apply.
+        # What reads the code of a class follows this member. A bare tuple's claims would apply.
         "_inputs": partial(tuple, (function, *test.inputs)),
-        "_wavetank_add_claim": add_claim,
-        name: declare_procedure(rule_options, arguments, run),
     }
-    machine: Any = type(test.title, (base,), body)
-    machine.__name__ = test.title.rpartition("::")[2]
+    machine: MachineClass = type(test.title.rpartition("::")[2], (base,), members)
     machine._wavetank_has_address = _has_servers(machine)
-    invariants = dict(claims.invariants(machine))
-    checked = frozenset(invariants)
-    for key, each in invariants.items():
-        setattr(machine, key, each)
     causes_of(machine).update(check_function(function))
-    built: MachineClass = machine
-    return built
+    return machine
+
+
+def machine_of_trace(test: SearchedFunction, trace: Trace) -> MachineClass:
+    """Return a new class for replaying a trace. The function may have been renamed since."""
+    assert trace.machine is not None
+    return machine_of(test, name=next((call.rule for call in trace.machine.calls), ""))
+
+
+def _procedure_for(
+    function: Callable[..., Any], name: str, options: RuleOptions, strategies: Strategies
+) -> Callable[..., None]:
+    """Return the rule that runs a test function with its fixtures, and has the function's lines."""
+    keywords = {each: f"{each}_" if each in _KEYWORDS_OF_RULES else each for each in strategies}
+
+    @wraps(function, updated=())
+    def run_test(machine: ModelMachine[Any], /, **drawn: Any) -> None:
+        __tracebackhide__ = True
+        run = machine._wavetank.rule_run
+        assert isinstance(run, FunctionRun)
+        run.run_test({argument: drawn[keyword] for argument, keyword in keywords.items()})
+
+    run_test.__name__ = run_test.__qualname__ = name
+    by_keyword = {keyword: strategies[argument] for argument, keyword in keywords.items()}
+    procedure: Callable[..., None] = declare_procedure(options, by_keyword, run_test)
+    return procedure
 
 
 def _base_class(machine: object) -> MachineClass:
@@ -104,7 +111,7 @@ def _base_class(machine: object) -> MachineClass:
 def _pop_procedure_options(options: dict[str, Any]) -> RuleOptions:
     given = {key: options.pop(key) for key in _PROCEDURE_OPTIONS if key in options}
     try:
-        return evolve(procedure_options(MARK, **given), has_fixtures=True)
+        return procedure_options(MARK, **given)
     except InvalidDefinition as error:
         raise BadInput(str(error)) from None
 
@@ -137,21 +144,6 @@ def _as_methods(base: MachineClass) -> dict[str, Any]:
 
 
 def _has_servers(machine: MachineClass) -> bool:
-    """A search would otherwise start again at the first request, in the middle of a fixture."""
+    """Return whether a class can have servers. A later start would interrupt a fixture."""
     has_url = hasattr(machine, "api_url") or hasattr(machine, "etcd_url")
     return has_url and machine.model != NetworkMachine.model
-
-
-def _rule_keyword(argument: str) -> str:
-    return f"{argument}_" if argument in _KEYWORDS_OF_RULES else argument
-
-
-def _stand_for(run: Any, function: Any, name: str, arguments: Mapping[str, object]) -> None:
-    """Give a procedure the lines of the user's function, which reports then show."""
-    run.__name__ = run.__qualname__ = name
-    run.__module__ = function.__module__
-    run.__doc__ = function.__doc__
-    run.__wrapped__ = function
-    receiver = Parameter("_machine", Parameter.POSITIONAL_OR_KEYWORD)
-    keywords = (Parameter(each, Parameter.KEYWORD_ONLY) for each in arguments)
-    run.__signature__ = Signature([receiver, *keywords])

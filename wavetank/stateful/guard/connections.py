@@ -87,7 +87,7 @@ class Connections:
                 self._check_first_data(sock, peer, has_target=target is not None)
             self._checked.add((own, peer))
         execution = guard.rule_of(caller)
-        if execution is not None and not find_address(own, execution.allowed_addresses):
+        if execution is not None and not find_address(own, execution.calls.allowed_addresses):
             guard.check_in_rule(peer, execution)  # unless it is an allowed mock that replies
 
     def _check_first_data(

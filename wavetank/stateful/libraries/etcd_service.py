@@ -127,7 +127,7 @@ class EtcdService:
 
     @property
     def _state(self) -> EtcdState:
-        state: EtcdState = self._execution.run.state
+        state: EtcdState = self._execution.state
         return state
 
     def _member(self) -> MemberId | None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Iterable, Iterator, Mapping
 
-from attrs import frozen
+from attrs import evolve, frozen
 
 from wavetank.core.traces.places import TEST_NAME
 from wavetank.core.variants.restrictions import cluster_config
@@ -75,6 +75,13 @@ class MachineFacts:
     confirms_with_z3: bool
     cluster: str
     differences: tuple[str, ...]
+
+    def with_claims(self, places: Mapping[str, str]) -> MachineFacts:
+        """Return the facts with claims that runs have made, given the file and line of each."""
+        names = self.own_invariants.union(places)
+        invariants = self.invariants + len(names) - len(self.own_invariants)
+        all_places = {**places, **self.places}
+        return evolve(self, invariants=invariants, own_invariants=names, places=all_places)
 
     def title_of(self, rule: str) -> str:
         """Return what the summary calls a rule. The headline has a test function's long name."""

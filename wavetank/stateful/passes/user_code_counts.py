@@ -26,7 +26,7 @@ class UserCodeCounts:
     """What the user's code has done in one test, in random runs and in timelines.
 
     - ``calls``: how often each rule was called.
-    - ``unevaluated``: the invariants whose preconditions never held.
+    - ``evaluated``: the invariants whose preconditions have held.
     - ``sequences``: the random runs that have called the rules without faults.
     - ``sampled``: the rules of which timelines tried only some arguments.
     - ``requests``: the calls of ``kubectl``.
@@ -39,7 +39,7 @@ class UserCodeCounts:
     """
 
     calls: dict[str, int]
-    unevaluated: set[str]
+    evaluated: set[str] = field(factory=set)
     sequences: int = 0
     sampled: set[str] = field(factory=set)
     requests: KubectlCallStats = field(factory=KubectlCallStats)
@@ -53,14 +53,14 @@ class UserCodeCounts:
     @classmethod
     def before_any_run(cls, facts: MachineFacts) -> UserCodeCounts:
         """Return the counts of a test in which no rule and no invariant has run."""
-        return cls(dict.fromkeys(facts.rule_options, 0), set(facts.own_invariants))
+        return cls(dict.fromkeys(facts.rule_options, 0))
 
     def add_instance(self, execution: Execution[Any]) -> None:
         """Add the run of one instance."""
-        for span in execution.spans:
+        for span in execution.script.spans:
             if isinstance(span.entry, RuleInvocation) and span.entry.rule in self.calls:
                 self.calls[span.entry.rule] += 1
-        self.unevaluated -= execution.own_invariants.evaluated
+        self.evaluated |= execution.own_invariants.evaluated
         if execution.case.sequence is not None and execution.case.sequence.is_undisturbed:
             self.sequences += 1
         self.requests.add(execution.kubectl.stats)
@@ -78,7 +78,7 @@ class UserCodeCounts:
     def add_worker(self, other: UserCodeCounts) -> None:
         """Add the timelines that a worker has played."""
         self.calls = {name: count + other.calls[name] for name, count in self.calls.items()}
-        self.unevaluated &= other.unevaluated
+        self.evaluated |= other.evaluated
         self.sampled |= other.sampled
         self.sequences += other.sequences
         self.selections |= other.selections

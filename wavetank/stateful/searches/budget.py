@@ -1,4 +1,8 @@
-"""The work that a machine's test may do, which grows with the settings of its random runs."""
+"""The work that a machine's test may do, which grows with the settings of its random runs.
+
+Work is counted in small steps, as ``Engine`` defines them. A test's *size* is the number of rules
+that its settings allow in all runs, as a multiple of the default.
+"""
 
 from __future__ import annotations
 
@@ -14,28 +18,28 @@ from wavetank.stateful.context.machine_test import MachineTest
 from wavetank.stateful.options.definitions import MachineKind
 
 STEPS_PER_RULE = 70
-"""The unit of the limits, for each rule that the test's settings allow in all its runs."""
+"""Small steps of ``SearchBudget.steps``, for each rule that the settings allow in all runs."""
 
 SHARE_WITHOUT_USER_CODE = 0.125
-"""The share of that for a machine that checks only the built-in invariants of the model."""
+"""The fraction of those steps for a machine that checks only the model's built-in invariants."""
 
 PROCEDURE_BUDGET = 110_000
-"""The budget of a default test of a cluster with a procedure."""
+"""Small steps for all searches of a cluster's test that has a procedure, at size 1."""
 
 CALLS_BUDGET = 40_000
-"""That of a default test of Raft or etcd, whose only samples are inside calls."""
+"""Small steps for a test of Raft or etcd at size 1. Its only samples are inside calls."""
 
 LEAST_SIZE = 0.5
-"""The part of those two below which they never fall. Few random runs make no call shorter."""
+"""The size below which those two budgets do not shrink: few random runs make no call shorter."""
 
 GROWTH = 1.5
-"""The exponent with which the budget grows beyond the default. A test that is given more time has
-to reach the runs that show nothing new, of which there are far more.
+"""The exponent of the size in a budget, above size 1. A test that is given more time has to reach
+the runs that show nothing new, of which there are far more.
 """
 
 
 def steps_of(test: MachineTest, wanted: settings) -> int:
-    """Return ``SearchBudget.steps``."""
+    """Return the small steps of which each stage of the timelines gets a share."""
     has_changed_model = test.options.defect is not None or registered_controllers()
     has_user_code = has_changed_model or test.setup().claims or test.definitions.rules
     share = 1.0 if has_user_code else SHARE_WITHOUT_USER_CODE
@@ -43,7 +47,7 @@ def steps_of(test: MachineTest, wanted: settings) -> int:
 
 
 def weight_outside_calls(test: MachineTest, wanted: settings) -> float:
-    """Return that field of ``SearchBudget``. Only a procedure's calls have a least budget."""
+    """Return the weight of the samples outside calls, up to 1. Only calls have a least budget."""
     return min(SAMPLE_STEPS * steps_of(test, wanted) / max(_linear_budget(test, wanted), 1), 1)
 
 
@@ -57,6 +61,7 @@ def new_engine(
 
 
 def _linear_budget(test: MachineTest, wanted: settings) -> float:
+    """Return the test's small steps before ``GROWTH``."""
     if test.definitions.kind is not MachineKind.CLUSTER:
         return CALLS_BUDGET * max(_size_of(test, wanted), LEAST_SIZE)
     if test.definitions.has_procedure:

@@ -263,7 +263,7 @@ class ControllerSearch:
             *simplest_initializers(self._machine),
             *actions,
         )
-        script = MachineScript(entries, True, cluster, self._machine._wavetank.fair_time)
+        script = MachineScript(entries, True, cluster, self._machine._wavetank.script.fair_time)
         try:
             instance = new_replay_machine(self._machine, script)
         except BaseException as error:

@@ -21,9 +21,10 @@ from hypothesis.errors import DidNotReproduce, Unsatisfiable
 from hypothesis.stateful import run_state_machine_as_test
 
 from wavetank.core.interrupts.deadlines import ExternalTimeout
+from wavetank.core.restarts import Restart, restarting
 from wavetank.engine.cpu_limit import OutOfTime
 from wavetank.engine.turns import HEAD_START, Offer, Played, Search
-from wavetank.search.reduction.reads import OutsideSlice
+from wavetank.search.reduction.reads import ClaimReads, OutsideSlice
 from wavetank.stateful.calls.failure_kinds import is_test_failure
 from wavetank.stateful.context.case_failures import SearchFailure
 from wavetank.stateful.context.current_test import running
@@ -177,14 +178,16 @@ def _planned_runs(test: MachineTest, wanted: settings) -> int:
 def _run_on_slice(test: MachineTest, wanted: settings, seed: Hashable) -> SearchFailure | None:
     """Run on the slice that has passed, if there is one."""
     plan = test.random_runs
-    if plan.slice:
-        try:
+
+    def run(beyond_slice: ClaimReads | None) -> SearchFailure | None:
+        if beyond_slice is None:
             return _run_with_sequences(test, wanted, seed)
-        except OutsideSlice:
-            plan.leave_slice()
-            runs = max(round(plan.whole_cluster_share * wanted.max_examples), MIN_RUNS)
-            wanted = settings(wanted, max_examples=min(runs, wanted.max_examples))
-    return _run_with_sequences(test, wanted, seed)
+        plan.leave_slice()
+        runs = max(round(plan.whole_cluster_share * wanted.max_examples), MIN_RUNS)
+        fewer = settings(wanted, max_examples=min(runs, wanted.max_examples))
+        return _run_with_sequences(test, fewer, seed)
+
+    return restarting(ClaimReads, run)
 
 
 def repeat_random_run(test: MachineTest, case: Any) -> SearchFailure | None:
@@ -238,9 +241,7 @@ def _run_hypothesis(
         if not isinstance(error, Exception | BaseExceptionGroup) and not is_test_failure(error):
             raise
         # Hypothesis mistakes a case that was stopped early for a flaky strategy.
-        if isinstance(
-            error.__context__, OutOfTime | KeyboardInterrupt | ExternalTimeout | OutsideSlice
-        ):
+        if isinstance(error.__context__, OutOfTime | KeyboardInterrupt | ExternalTimeout | Restart):
             raise error.__context__ from None
         case = {
             "slice": test.random_runs.slice,

@@ -146,9 +146,7 @@ def replay_real_trace(machine: type[ClusterMachine[Any]], trace: Trace) -> Repla
     failure = None
     try:
         instance = new_machine_instance(machine, turns)
-        timeline = Timeline.from_json(
-            instance._wavetank.run.model, trace.made_by.get("timeline", "")
-        )
+        timeline = Timeline.from_json(instance._wavetank.model, trace.made_by.get("timeline", ""))
         if timeline is None:
             raise InvalidScript("its timeline cannot be read")
         failure = play_plan(instance, turns, lambda _: (e for _, e in timeline.disturbances))

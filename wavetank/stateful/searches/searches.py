@@ -1,6 +1,8 @@
 """The searches of a machine's test, to which one engine gives turns (``engine/turns.py``).
 
-To add one, write ``begin`` and ``repeat`` in a module here, and list them in ``SEARCHES``.
+The timelines lead, since their searches depend on the slice, and the others take turns between
+them. To add a search, write ``begin`` and ``repeat`` in a module here, and list them in
+``SEARCHES``.
 """
 
 from __future__ import annotations
@@ -33,7 +35,6 @@ from wavetank.stateful.searches.random_runs import random_run_searches, repeat_r
 from wavetank.stateful.searches.scenarios import repeat_scenario, scenario_searches
 from wavetank.stateful.searches.shipped_traces import repeat_shipped_trace, shipped_trace_searches
 from wavetank.stateful.searches.stored_failures import FailureRecord, FailureStore
-from wavetank.stateful.searches.timeline_client import NewUse
 from wavetank.stateful.searches.timelines import failure_in_timelines, repeat_timeline
 from wavetank.stateful.searches.walks import (
     built_in_walk_searches,
@@ -51,33 +52,30 @@ class SearchKind:
     - ``repeat``: plays only the ``case`` of an earlier failure, and returns any failure.
     """
 
-    name: str
     begin: Callable[[MachineTest, settings], Sequence[Search[SearchFailure]]]
     repeat: Callable[[MachineTest, Any], SearchFailure | None]
 
 
-TIMELINES = SearchKind("timelines", lambda test, wanted: (), repeat_timeline)
-"""Their searches depend on the slice, so ``failure_in_timelines`` gives them to the engine."""
+TIMELINES = "timelines"
+RANDOM_RUNS = "random runs"
 
-RANDOM_RUNS = SearchKind("random runs", random_run_searches, repeat_random_run)
-
-SEARCHES = (
-    SearchKind("controllers", controller_searches, repeat_controller_run),
-    TIMELINES,
-    SearchKind("inside calls", inside_call_searches, repeat_inside_call),
-    SearchKind("scenarios", scenario_searches, repeat_scenario),
-    SearchKind("walk for the built-in invariants", built_in_walk_searches, repeat_built_in_walk),
-    SearchKind("shipped traces", shipped_trace_searches, repeat_shipped_trace),
-    RANDOM_RUNS,
-    SearchKind("walk for all invariants", walk_searches, repeat_walk),
-)
+SEARCHES = {
+    "controllers": SearchKind(controller_searches, repeat_controller_run),
+    "inside calls": SearchKind(inside_call_searches, repeat_inside_call),
+    "scenarios": SearchKind(scenario_searches, repeat_scenario),
+    "walk for the built-in invariants": SearchKind(built_in_walk_searches, repeat_built_in_walk),
+    "shipped traces": SearchKind(shipped_trace_searches, repeat_shipped_trace),
+    RANDOM_RUNS: SearchKind(random_run_searches, repeat_random_run),
+    "walk for all invariants": SearchKind(walk_searches, repeat_walk),
+}
+"""The searches besides the timelines, by the name with which a failure is stored."""
 
 
 class _Failed(BaseException):
-    """Ends all searches with the ``failure`` that one of a ``kind`` has found."""
+    """Ends all searches with the ``failure`` that the one with this ``name`` has found."""
 
-    def __init__(self, kind: SearchKind, failure: SearchFailure) -> None:
-        self.kind = kind
+    def __init__(self, name: str, failure: SearchFailure) -> None:
+        self.name = name
         self.failure = failure
 
 
@@ -87,30 +85,29 @@ def find_failure(test: MachineTest, wanted: settings) -> SearchFailure | None:
 
 
 def _find_failure(test: MachineTest, wanted: settings) -> SearchFailure | None:
-    kinds = [each for each in SEARCHES if each is not RANDOM_RUNS or test.has_runner]
+    names = [name for name in (TIMELINES, *SEARCHES) if name != RANDOM_RUNS or test.has_runner]
     _construct_first_instance(test)
 
     store = FailureStore(test, wanted)
     record = store.load()
     has_passed_record = False
-    for kind in kinds:
-        if record is not None and record.search == kind.name:
-            outcome = _repeat(test, wanted, kind, record)
-            if outcome is not None and outcome.is_counterexample:
-                return outcome
-            has_passed_record = outcome is None
-            store.clear()
+    if record is not None and record.search in names:
+        outcome = _repeat(test, wanted, record)
+        if outcome is not None and outcome.is_counterexample:
+            return outcome
+        has_passed_record = outcome is None
+        store.clear()
 
     if Phase.generate not in wanted.phases:
-        if has_passed_record or RANDOM_RUNS not in kinds:
+        if has_passed_record or RANDOM_RUNS not in names:
             return None
-        kinds = [RANDOM_RUNS]  # Hypothesis repeats a blob, or else skips the test
-    if (failed := _search(test, wanted, kinds)) is None:
+        names = [RANDOM_RUNS]  # Hypothesis repeats a blob, or else skips the test
+    if (failed := _search(test, wanted, names)) is None:
         test.cluster.determinism.repeat_first_run(repeat_script)
         add_controllers_to_summary(test)
         return None
     if failed.failure.is_counterexample:
-        store.save(FailureRecord(failed.kind.name, test.uses.allowed, failed.failure.case))
+        store.save(FailureRecord(failed.name, test.uses.allowed, failed.failure.case))
     return failed.failure
 
 
@@ -127,21 +124,21 @@ def _construct_first_instance(test: MachineTest) -> None:
             raise
 
 
-def _repeat(
-    test: MachineTest, wanted: settings, kind: SearchKind, record: FailureRecord
-) -> SearchFailure | None:
+def _repeat(test: MachineTest, wanted: settings, record: FailureRecord) -> SearchFailure | None:
     """Return the failure of a record, or the error that keeps it from being played.
 
     Unless that is a counterexample, leave the test as it was.
     """
     allowed = test.uses.allowed
     test.cluster.allow(allowed | record.uses)
+    name = record.search
+    repeat = repeat_timeline if name == TIMELINES else SEARCHES[name].repeat
     failure = None
     try:
         with suppress(UnsatisfiedAssumption):
             if record.case is not None:
-                failure = kind.repeat(test, record.case)
-            elif failed := _search(test, settings(wanted, phases=[Phase.generate]), [kind]):
+                failure = repeat(test, record.case)
+            elif failed := _search(test, settings(wanted, phases=[Phase.generate]), [name]):
                 failure = failed.failure
     except (BadInput, OutsideSlice) as error:  # the manifests or the code have changed since
         failure = SearchFailure(BadInput(str(error)))
@@ -153,45 +150,42 @@ def _repeat(
     return failure
 
 
-def _search(test: MachineTest, wanted: settings, kinds: Sequence[SearchKind]) -> _Failed | None:
-    """Search until a run fails. Start again if one has used more of the cluster."""
-    test.cluster.widen()
-    while True:
+def _search(test: MachineTest, wanted: settings, names: Sequence[str]) -> _Failed | None:
+    """Search until a run fails. Start again if one has used more than the set-up allows for."""
+    cluster = test.cluster
+
+    def search_once() -> _Failed | None:
         test.reset_totals()
         try:
-            _play(test, wanted, kinds)
-            if not test.uses.new:
-                return None
+            _play(test, wanted, names)
         except _Failed as failed:
-            if not test.uses.has_wrong_start:
-                return failed
-        except BadInput:
-            if not test.uses.has_wrong_start:  # as when a helper has read an address
-                raise
-        except NewUse:
-            pass
-        test.cluster.widen()
+            cluster.restart_if_wrong_start()
+            return failed
+        cluster.restart_if_narrow()
+        return None
+
+    cluster.widen()
+    return cluster.call_widening(search_once)
 
 
-def _play(test: MachineTest, wanted: settings, kinds: Sequence[SearchKind]) -> None:
-    """Let the searches take turns. Raises ``_Failed``."""
+def _play(test: MachineTest, wanted: settings, names: Sequence[str]) -> None:
+    """Let the searches with these names take turns. Raises ``_Failed``."""
     searches: list[Search[Never]] = []
-    for kind in kinds:
+    for name in (name for name in SEARCHES if name in names):
         with suppress(UnsatisfiedAssumption):  # from __init__, so only a random run can begin
-            for each in kind.begin(test, wanted):
-                searches.append(
-                    Search(each.title, _raising(test, kind, each), each.share, each.begins_after)
-                )
+            for search in SEARCHES[name].begin(test, wanted):
+                offers = _on_whole_cluster(test, name, search)
+                searches.append(Search(search.title, offers, search.share, search.begins_after))
     engine = new_engine(test, wanted, searches)
     with suppress(UnsatisfiedAssumption):
-        if TIMELINES in kinds and (failure := failure_in_timelines(test, wanted, engine)):
+        if TIMELINES in names and (failure := failure_in_timelines(test, wanted, engine)):
             raise _Failed(TIMELINES, failure)
     test.random_runs.release()
     engine.play(searches)
 
 
-def _raising(
-    test: MachineTest, kind: SearchKind, search: Search[SearchFailure]
+def _on_whole_cluster(
+    test: MachineTest, name: str, search: Search[SearchFailure]
 ) -> Iterator[Offer[Never] | None]:
     """Yield a search's offers so that they can be played between the timelines of any slice."""
 
@@ -200,9 +194,8 @@ def _raising(
         with test.cluster.setups.reduced(None), suppress(UnsatisfiedAssumption):
             played = offer.play()
         if played.failure is not None:
-            raise _Failed(kind, played.failure)
-        if test.uses.new:
-            raise NewUse
+            raise _Failed(name, played.failure)
+        test.cluster.restart_if_narrow()
         return Played(None, played.work, played.shown, played.runs)
 
     while True:

@@ -37,7 +37,7 @@ from wavetank.stateful.searches.budget import new_engine, steps_of, weight_outsi
 from wavetank.stateful.searches.parallel_timelines import SharedSearch
 from wavetank.stateful.searches.timeline_instances import play_on_new_instance
 from wavetank.stateful.user_code.user_source import is_library_class
-from wavetank.stateful.uses import Uses
+from wavetank.stateful.uses import Use, Uses
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine
@@ -63,7 +63,7 @@ def _measures_of(own: MachineDefinitions, setup: MachineSetup, uses: Uses) -> tu
     cluster = control_plane_of(setup.start.state).config
     if Relevance(own, cluster, uses).has_pods:
         return tuple(Measure)
-    return (Measure.DEADLINE,) if own.deadlines else ()
+    return (Measure.DEADLINE,) if Use.DEADLINE in own.claimed_under(uses) else ()
 
 
 def _reads_only_etcd(
@@ -122,14 +122,10 @@ def _budget_of(machine: ModelMachine[Any], wanted: settings) -> SearchBudget:
     )
 
 
-class NewUse(Exception):
-    """A run has passed, but has used what the search does not allow for."""
-
-
 class MachineClient:
     """The :class:`~wavetank.engine.client.Client` for instances like ``machine``.
 
-    With the ``engine`` of the test's own search, it raises ``NewUse``. Otherwise it has a new one.
+    It gets a new ``engine``, unless it is part of the test's own search.
     """
 
     input_errors: tuple[type[Exception], ...] = (BadInput, InvalidDefinition)
@@ -138,12 +134,11 @@ class MachineClient:
         self, machine: ModelMachine[Any], wanted: settings, engine: Engine | None = None
     ) -> None:
         self._machine = machine
-        self._stops_at_new_use = engine is not None
         self.test = machine._wavetank_test
         self.engine = engine or new_engine(self.test, wanted)
         self.setups = self.test.cluster.setups
         self.totals = totals_of_run(machine._wavetank)
-        self.has_patterns = machine._wavetank.definitions.has_subjects
+        self.has_patterns = Use.PATTERN in self.test.claimed
         self.budget = _budget_of(machine, wanted)
 
     def play(
@@ -154,8 +149,8 @@ class MachineClient:
             reduction = self.setups.reduction
             if reduction is None or reduction.scope is Scope.WHOLE:  # that of a slice may not recur
                 self.test.failures.note_found(self._machine, failure)
-        elif is_counted and self._stops_at_new_use and self.test.uses.new:
-            raise NewUse
+        elif is_counted:
+            self.test.cluster.restart_if_narrow()
         return failure
 
     @contextmanager

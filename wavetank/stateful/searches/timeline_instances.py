@@ -28,6 +28,7 @@ from wavetank.stateful.hypothesis_api.overhead import reset_hypothesis_targets
 from wavetank.stateful.passes.statistics import count_timeline
 from wavetank.stateful.searches.timeline_target import MachineTimelineTarget
 from wavetank.stateful.user_code.side_effects import SharedState, capture_output
+from wavetank.stateful.uses import Use
 from wavetank.stateful.workers.reports import PassReport
 
 if TYPE_CHECKING:
@@ -45,7 +46,7 @@ def play_on_new_instance(
     checks_model: bool = False,
 ) -> MachineFailure | None:
     """Play one timeline on a new instance of the machine, and return its failure."""
-    fair_time = original._wavetank.fair_time
+    fair_time = original._wavetank.script.fair_time
     script = MachineScript((), fair_time=fair_time, checks_model=checks_model, is_search=True)
     if assumptions != LUCKIEST:  # durations mean nothing if time can pass while work is pending
         is_varied = assumptions.without_slice() != LUCKIEST
@@ -77,7 +78,7 @@ def play_on_new_instance(
 def _attach_meters(machine: ModelMachine[Any], worst: WorstAvailability) -> None:
     execution = machine._wavetank
     plane = control_plane_of(execution.read_state())
-    has_claims = bool(execution.definitions.control_plane_claims)
+    has_claims = Use.CONTROL_PLANE in execution.claimed
     execution.watchers.measure(worst, plane, has_control_plane_claims=has_claims)
 
 

@@ -44,6 +44,7 @@ from wavetank.stateful.execution.scripts import RuleInvocation
 from wavetank.stateful.hypothesis_api.strategy_values import MAX_EXAMPLES, example_records
 from wavetank.stateful.options.assumptions import searches_model_too
 from wavetank.stateful.passes.statistics import totals_of_run
+from wavetank.stateful.user_code.machine_attributes import users_attributes
 from wavetank.stateful.user_code.snapshots import copy_containers, is_same_snapshot
 
 if TYPE_CHECKING:
@@ -121,7 +122,7 @@ class MachineTimelineTarget(TimelineTarget):
         is_function = execution.definitions.is_function  # its one call is the whole run
         self.rules = () if is_function else disturbance_rules(execution.setup.start)
         self.schedule = execution.time.schedule
-        execution.step_cache = known
+        execution.share_steps(known)
         self.checks_only_calls = checks_only_procedures(execution)
 
     @property
@@ -130,14 +131,16 @@ class MachineTimelineTarget(TimelineTarget):
 
     @property
     def library_work(self) -> int:
-        return sum(span.log.library_work for span in self._execution.spans if span.log is not None)
+        return sum(
+            span.log.library_work for span in self._execution.script.spans if span.log is not None
+        )
 
     def shown_in_calls(self) -> frozenset[Hashable]:
-        logs = (span.log for span in self._execution.spans if span.log is not None)
+        logs = (span.log for span in self._execution.script.spans if span.log is not None)
         return frozenset().union(*map(shown_calls, logs))
 
     def plan_order(self, order: StepOrder) -> None:
-        self._execution.order_after_function = order
+        self._execution.time.plan_order(order)
 
     def is_decided(self) -> bool:
         names = self._definitions.rules.keys() - self._definitions.initializers
@@ -175,7 +178,7 @@ class MachineTimelineTarget(TimelineTarget):
         picker = _ArgumentPicker(choice.picks)
         before = self._snapshot()
         self._last_choice = choice
-        self._spans_before_last_call = len(self._execution.spans)
+        self._spans_before_last_call = len(self._execution.script.spans)
         try:
             with self._execution.calls.last_watched_call():
                 self._call(choice.rule, picker, choice.inside)
@@ -199,7 +202,7 @@ class MachineTimelineTarget(TimelineTarget):
 
     def _log_of_last_call(self) -> RuleLog | None:
         # It has no span if an argument had no value. The steps of invariants add further ones.
-        spans = self._execution.spans[self._spans_before_last_call :]
+        spans = self._execution.script.spans[self._spans_before_last_call :]
         return spans[0].log if spans else None
 
     def places_of_last_call(self) -> CallPlaces | None:
@@ -232,8 +235,8 @@ class MachineTimelineTarget(TimelineTarget):
         return actions if select is None else select(actions)
 
     def claimed_services(self) -> set[ObjectKey]:
-        functions = (each.function for each in self._execution.definitions.invariants)
-        return services_of_claims(functions, control_plane_of(self.run.state))
+        checks = self._machine._wavetank_test.checks
+        return services_of_claims(checks.values(), control_plane_of(self.run.state))
 
     @property
     def _claim_state(self) -> ClaimState:
@@ -272,7 +275,7 @@ class MachineTimelineTarget(TimelineTarget):
 
     def _snapshot(self) -> list[Any]:
         """Return what a rule can change: the run, the bundles and the user's attributes."""
-        own = self._execution.users_attributes()
+        own = users_attributes(self._machine)
         bundles = self._arguments.bundles.snapshot()
         return [len(self.run.actions), bundles, copy_containers(own)]
 

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 from hypothesis import settings
 
+from wavetank.core.restarts import Restart
 from wavetank.core.runs.step_cache import StepCache
 from wavetank.engine.client import TimelineOutcome
 from wavetank.engine.search import search
@@ -28,7 +29,7 @@ from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.execution.scripts import MachineFailure
 from wavetank.stateful.options.assumptions import runs_like_timelines, searches_model_too
 from wavetank.stateful.pass_warnings import warn_if_test_passes
-from wavetank.stateful.searches.timeline_client import MachineClient, NewUse, has_timelines
+from wavetank.stateful.searches.timeline_client import MachineClient, has_timelines
 from wavetank.stateful.searches.timeline_instances import play_on_new_instance
 from wavetank.stateful.searches.timeline_target import judges_every_end
 
@@ -39,7 +40,7 @@ if TYPE_CHECKING:
 def failure_in_timelines(
     test: MachineTest, wanted: settings, engine: Engine
 ) -> SearchFailure | None:
-    """Play each disturbance alone and in pairs, under all assumptions. Raises ``NewUse``.
+    """Play each disturbance alone and in pairs, under all assumptions. Raises ``Restart``.
 
     If they pass, plan the remaining random runs.
     """
@@ -53,7 +54,7 @@ def failure_in_timelines(
     while test.cluster.widen():
         test.reset_totals()
         if failure is None or (failure := repeat_timeline(test, failure.case)) is None:
-            raise NewUse
+            raise Restart(test.uses.allowed)
     if failure is None:
         checks_alike = runs_like_timelines(test.definitions, test.options, test.setup())
         test.random_runs.follow_timelines(test.totals, checks_alike=checks_alike)

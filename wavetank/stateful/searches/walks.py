@@ -161,7 +161,7 @@ class _Instances:
             script = self._script(config, ())
             instance = new_replay_machine(self._machine, script)
             if run_script_on_new_machine(instance, script)[0] is None:
-                start = Run.resume(instance._wavetank.run_before_clean_up)
+                start = Run.resume(instance._wavetank.ending.run)
         self._starts[start.config] = config, len(start.actions)  # ``inject`` raises a limit
         return start
 

@@ -88,7 +88,7 @@ def _at_other_places(saved: Injection, log: RuleLog) -> Iterator[Injection]:
 
 def _find_lost_place(machine: ModelMachine[Any], script: MachineScript, runs: int) -> str:
     """Describe an injection whose place the ``machine`` has not reached in the script, if any."""
-    logs = (span.log for span in machine._wavetank.spans if span.log is not None)
+    logs = (span.log for span in machine._wavetank.script.spans if span.log is not None)
     reached = Counter(each.place for log in logs for each in log.injected)
     has_clients = any(log.clients for _, log in machine._wavetank.calls.procedures)
     for call in (each for each in script.entries if isinstance(each, RuleInvocation)):

@@ -47,7 +47,7 @@ def expired_leases(
 
 
 def _etcd_leases(execution: Execution[Any]) -> Iterator[LiveLease]:
-    state = execution.run.state
+    state = execution.state
     leader = state.leader()
     if leader is not None and hasattr(state, "server"):
         server = state.server(leader)

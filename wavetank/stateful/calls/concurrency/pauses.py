@@ -71,7 +71,7 @@ class Pauses:
     def begin(self, event: Interruption, client: int, seconds: float) -> Absence:
         """Pause a client, or cut it off."""
         now = self._execution.time.now
-        absence = Absence(event, client, now, now + seconds, self._execution.run.state)
+        absence = Absence(event, client, now, now + seconds, self._execution.state)
         self._leases[absence] = live_leases(self._execution)
         self._log.absences.append(absence)
         self.active.append(absence)

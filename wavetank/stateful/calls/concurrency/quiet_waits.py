@@ -22,7 +22,7 @@ MAX_WAIT_FOR_POD = 7 * 86_400
 
 def may_end_quiet_wait(execution: Execution[Any], quiet_seconds: float) -> bool:
     """Return whether time alone will still end a container, a fault or a watch, or start a Job."""
-    if execution.definitions.kind is not MachineKind.CLUSTER or quiet_seconds > MAX_WAIT_FOR_POD:
+    if execution.kind is not MachineKind.CLUSTER or quiet_seconds > MAX_WAIT_FOR_POD:
         return False
     plane = execution.plane
     if execution.time.schedule.outages.ends_in(plane.clock):

@@ -25,7 +25,7 @@ from wavetank.stateful.user_code.user_source import is_result_used
 
 if TYPE_CHECKING:
     from wavetank.stateful.calls.concurrency.tasks import Task
-    from wavetank.stateful.calls.rule_run import RuleRun
+    from wavetank.stateful.calls.procedure_run import ProcedureRun
 
 _RETURN_THEIR_TASK = ("create_task", "ensure_future", "_ensure_future")
 """These functions of ``asyncio.tasks`` do nothing else with it."""
@@ -51,7 +51,7 @@ class _Crash(NamedTuple):
 
 
 def fails_test(
-    error: BaseException, kind: str, rule_run: RuleRun, crash: _Crash | None = None
+    error: BaseException, kind: str, rule_run: ProcedureRun, crash: _Crash | None = None
 ) -> bool:
     """Return whether an error fails the test. The crash of a library's thread or task only warns.
 
@@ -72,7 +72,7 @@ def fails_test(
 
 
 def _warn(
-    error: BaseException, subject: str, entries: list[tuple[FrameType, int]], rule_run: RuleRun
+    error: BaseException, subject: str, entries: list[tuple[FrameType, int]], rule_run: ProcedureRun
 ) -> None:
     package = package_of(entries[0][0])
     raised = type(error).__name__  # its message may have a secret
@@ -98,7 +98,9 @@ class _Creation(NamedTuple):
 class AsyncioTasks:
     """The tasks of one process, and the errors with which they have ended while ``counts()``."""
 
-    def __init__(self, patches: Patches, rule_run: RuleRun, counts: Callable[[], bool]) -> None:
+    def __init__(
+        self, patches: Patches, rule_run: ProcedureRun, counts: Callable[[], bool]
+    ) -> None:
         self.rule_run = rule_run
         self._counts = counts
         self._tasks: dict[asyncio.Task[Any], _Creation] = {}

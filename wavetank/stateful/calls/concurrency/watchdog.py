@@ -21,7 +21,7 @@ from wavetank.stateful.calls.concurrency.tasks import Task, counters_in
 if TYPE_CHECKING:
     from wavetank.stateful.calls.concurrency.runtime import Runtime
     from wavetank.stateful.calls.concurrency.scheduler import Scheduler
-    from wavetank.stateful.calls.rule_run import RuleRun
+    from wavetank.stateful.calls.procedure_run import ProcedureRun
     from wavetank.stateful.execution.execution import Execution
 
 
@@ -34,7 +34,7 @@ class Watchdog:
     def __init__(
         self,
         execution: Execution[Any],
-        rule_run: RuleRun,
+        rule_run: ProcedureRun,
         scheduler: Scheduler,
         queue: list[Task],
         runtime: Runtime,

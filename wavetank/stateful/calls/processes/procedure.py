@@ -9,13 +9,14 @@ from contextlib import ExitStack, contextmanager
 from contextvars import copy_context
 from functools import partial
 from types import FrameType
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NoReturn
 
 from wavetank.stateful.calls.concurrency.finalizers import finalize_young_objects
 from wavetank.stateful.calls.concurrency.left_tasks import close_coroutine_of
 from wavetank.stateful.calls.concurrency.runtime import Runtime
 from wavetank.stateful.calls.concurrency.scheduler import Scheduler
 from wavetank.stateful.calls.concurrency.tasks import TaskKind
+from wavetank.stateful.calls.foreign_clocks import ForeignClockGuard
 from wavetank.stateful.calls.processes.asserted_variables import describe_asserted_variable
 from wavetank.stateful.calls.processes.exit_handlers import run_exit_handlers
 from wavetank.stateful.calls.processes.killed_code import KilledCode
@@ -29,7 +30,7 @@ from wavetank.stateful.runtime.repeatable import repeatable_randomness
 from wavetank.stateful.user_code.snapshots import restore_point
 
 if TYPE_CHECKING:
-    from wavetank.stateful.calls.rule_run import RuleRun
+    from wavetank.stateful.calls.procedure_run import ProcedureRun
     from wavetank.stateful.execution.execution import Execution
 
 
@@ -38,7 +39,7 @@ CALLS_USERS_FUNCTIONS = True
 
 
 class ProcedureProcess:
-    """That of one call of a procedure, also after its restart. ``patches`` ends its ``runtime``.
+    """The process of one call of a procedure, also after a restart. It lasts as ``patches`` do.
 
     - ``clients``: the scheduler of its tasks, once it has needed one.
     - ``is_alive``: from its start until its tasks have ended.
@@ -46,7 +47,11 @@ class ProcedureProcess:
     """
 
     def __init__(
-        self, execution: Execution[Any], rule_run: RuleRun, stopper: Stopper, patches: ExitStack
+        self,
+        execution: Execution[Any],
+        rule_run: ProcedureRun,
+        stopper: Stopper,
+        patches: ExitStack,
     ) -> None:
         self._execution = execution
         self._rule_run = rule_run
@@ -60,9 +65,11 @@ class ProcedureProcess:
         seed = len(execution.calls.procedures) - 1  # each earlier one has had other random values
         self._processes = Processes(modules, patches.enter_context(repeatable_randomness(seed)))
         self.runtime = Runtime(execution, rule_run, self._processes)
+        self.foreign_clocks = ForeignClockGuard(execution.time, stopper.stop)
 
     def start_runtime(self, patches: ExitStack) -> None:
         """Patch the standard library, and start the servers."""
+        patches.enter_context(self.foreign_clocks)
         patches.enter_context(self.runtime)
         self._execution.machine._wavetank_start_servers(self.runtime)
         patches.callback(self._end_killed_code)
@@ -79,6 +86,14 @@ class ProcedureProcess:
         if self.clients is None:
             self.clients = Scheduler(self._execution, self._rule_run, self.runtime, self._stopper)
         return self.clients
+
+    def note_clock_read(self, caller: FrameType) -> None:
+        """Record that the procedure reads the clock."""
+        __tracebackhide__ = True
+        self.foreign_clocks.note_simulated_read()
+        if self.clients is not None and self.clients.running:
+            self.clients.watchdog.note_clock_read()
+        self._rule_run.calls.note_read(caller)
 
     def fork(self, functions: Iterable[object], *, may_kill: bool) -> None:
         """Prepare the processes of the clients that have these functions."""
@@ -230,12 +245,22 @@ class ProcedureProcess:
 
     # Kills.
 
-    def note_kill(self) -> None:
-        """Record that the exception which is about to be raised kills it."""
+    @property
+    def client_restart(self) -> float | None:
+        """The seconds after which the running client would restart, if it can be killed alone."""
+        clients = self._rule_run.running_clients
+        return clients.options.restart_after if clients and clients.present.client else None
+
+    def kill(self) -> NoReturn:
+        """End the process of the running client or else of the procedure, which then runs again."""
+        __tracebackhide__ = True
+        if self.clients is not None and (seconds := self.client_restart) is not None:
+            self.clients.lifetimes.kill_client(seconds)
         self.is_killed = True
+        self._stopper.stop(None)
 
     def halt_if_killed(self) -> None:
-        """Keep that exception, or the one that kills a client, from reaching the user's code."""
+        """Keep the exception of a kill from reaching the user's code."""
         __tracebackhide__ = True
         task = self.clients.running if self.clients else None
         if task is None and self.is_killed:

@@ -22,7 +22,7 @@ from wavetank.stateful.execution.execution import Execution
 
 def protect_claim_in_use(execution: Execution[Any], key: str) -> None:
     """Give the claim its protection finalizer, if a scheduled pod uses it."""
-    plane = control_plane_of(execution.run.state)
+    plane = control_plane_of(execution.state)
     name = PVC_PROTECTION_CONTROLLER.name
     if name in plane.config.disabled_controllers or plane.config.real_components:
         return
@@ -30,7 +30,8 @@ def protect_claim_in_use(execution: Execution[Any], key: str) -> None:
         return
     if name not in plane.processes:
         run = execution.run
-        execution.raise_limit(name, lambda: with_extra_controller(run, name))
+        granted = execution.with_raised_limit(name, lambda: with_extra_controller(run, name))
+        execution.continue_in(granted)
     execution.advance_if_enabled(execution.time.schedule.turn_of(name))
 
 
@@ -47,5 +48,5 @@ def release_if_unused(execution: Execution[Any], kind: str) -> None:
 def _take_turn(execution: Execution[Any], name: ProcessName) -> None:
     if name in execution.plane.processes:
         turn = execution.time.schedule.turn_of(name)
-        if execution.run.model.why_not(execution.run.state, turn) is None:
+        if execution.model.why_not(execution.state, turn) is None:
             execution.advance_within_call(turn)

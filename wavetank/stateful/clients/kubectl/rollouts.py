@@ -37,7 +37,7 @@ def wait_for_rollout(
     """Run fairly until a rollout has ended or stalled, and return its error or None."""
 
     def present_error() -> Response | None:
-        return _rollout_error(control_plane_of(execution.run.state), kind, key)
+        return _rollout_error(control_plane_of(execution.state), kind, key)
 
     def has_ended() -> bool:
         return (error := present_error()) is None or error.reason != STILL_WAITING
@@ -52,7 +52,7 @@ def wait_for_rollout(
 
     while not has_ended() and has_progressed():
         seen.add(present_error())
-        plane = control_plane_of(execution.run.state)
+        plane = control_plane_of(execution.state)
         if not execution.time.run_until(has_progressed, plane.clock + MAX_STALL_SECONDS):
             # It may be waiting for any slow workload. Only this rare case reads them all.
             execution.time.run_until(has_progressed, plane.clock + stall_seconds(plane))

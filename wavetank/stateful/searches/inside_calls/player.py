@@ -62,7 +62,7 @@ class Player:
             instances.append(instance)
             if plan.is_rescheduled:
                 self._session_for(instance._wavetank).attach(instance)
-            instance._wavetank.step_cache = self._known
+            instance._wavetank.share_steps(self._known)
             if lists_places:
                 instance._wavetank.calls.watch()
 
@@ -75,8 +75,8 @@ class Player:
         count_timeline(instances[0])
 
         execution = instances[0]._wavetank
-        log = next((e.log for e in execution.spans if e.entry == script.entries[-1]), None)
-        logs = [each.log for each in execution.spans if each.log is not None]
+        log = next((e.log for e in execution.script.spans if e.entry == script.entries[-1]), None)
+        logs = [each.log for each in execution.script.spans if each.log is not None]
         work = RUN_COST + sum(CALL_COST * len(each.records) + each.library_work for each in logs)
         work += steps if execution.time.raft_schedule is None else RAFT_STEP_COST * steps
         cached = self._known.replayed_steps - cached_before
