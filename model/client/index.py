@@ -84,10 +84,6 @@ class InformerCache(Mapping[str, CachedObject]):
             FrozenMap({key: self.objects[key] for key in self.nodes.get(node, ())})
         )
 
-    def indexed_for(self, selectors: Iterable[tuple[str, LabelSelector | None]]) -> InformerCache:
-        """Return the cache as it is: ``selected`` indexes all labels when it needs them."""
-        return self
-
     def selected(self, namespace: str, selector: LabelSelector | None) -> list[Any]:
         """Return the objects in the namespace that match the selector, sorted by key."""
         candidates = with_labels(self.objects, namespace, selector.match_labels if selector else {})

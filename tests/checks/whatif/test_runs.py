@@ -140,7 +140,7 @@ def test_plan_and_simulation_agree(seed: int) -> None:
 def test_the_index_of_labels_follows_the_pods() -> None:
     web, log = decode_items(*pods("web", "n1"), *pods("log", "n1"))
     wanted = LabelSelector(FrozenMap({"app": "web"}))
-    cache = InformerCache().indexed_for([("default", wanted)])
+    cache = InformerCache()
     for pod, found in ((web, [web]), (log, []), (web, [web])):
         cache = cache.set("default/a", CachedObject(pod, 1))
         assert cache.selected("default", wanted) == found
