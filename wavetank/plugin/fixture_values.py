@@ -28,6 +28,6 @@ class FixtureValues:
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtest_call(self) -> None:
-        """A test without a machine must not wait for their import."""
+        # A test without a machine must not wait for the import of the searches.
         if _KEPT in sys.modules:
             sys.modules[_KEPT].note_fixtures(self._values)

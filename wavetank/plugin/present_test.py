@@ -45,7 +45,7 @@ class PresentTest:
         return value
 
     def register_served_values(self) -> None:
-        """Keep what the clients of its ``tank_cluster`` have written so far out of all output."""
+        """Keep what the clients of ``tank_cluster`` have written so far out of all output."""
         if self._served_cluster is not None:
             hide_written_values(self._served_cluster)
 

@@ -26,12 +26,12 @@ def skip_assertion_rewriting(config: pytest.Config, package: str) -> None:
 
 
 def unknown_settings(config: pytest.Config) -> list[str]:
-    """Return those in the configuration file that no plugin has declared."""
+    """Return the settings in the configuration file that no plugin has declared."""
     return sorted(config._get_unknown_ini_keys())
 
 
 def has_applicable_xfail_mark(item: pytest.Item) -> bool:
-    """Return whether a test has one whose condition is true. pytest reports an invalid one."""
+    """Return whether a test has an ``xfail`` mark that applies. pytest reports an invalid one."""
     with suppress(ImportError, pytest.fail.Exception):
         from _pytest.skipping import evaluate_xfail_marks  # noqa: PLC0415
 
@@ -78,7 +78,7 @@ def error_of_test_case(item: pytest.Item) -> BaseException | None:
 
 
 def fixture_definitions(item: pytest.Item) -> dict[str, Sequence[pytest.FixtureDef[Any]]]:
-    """Return those of each fixture that a test needs. The last one overrides the others."""
+    """Return the definitions of each fixture that a test needs. The last overrides the others."""
     info = getattr(item, "_fixtureinfo", None)
     return {} if info is None else dict(info.name2fixturedefs)
 

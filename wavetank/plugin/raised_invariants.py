@@ -27,9 +27,9 @@ def describe_raised_invariant(test: str, error: BaseException) -> str:
     if invariant is None:
         return ""
     code = unwrap(invariant.check).__code__
-    place = _format_place(code.co_filename, code.co_firstlineno)
+    location = _format_location(code.co_filename, code.co_firstlineno)
     lines = [
-        f"the invariant {invariant.name} ({place}) raised {type(error).__name__} in {test}:",
+        f"the invariant {invariant.name} ({location}) raised {type(error).__name__} in {test}:",
         f"  {_last_line_of_user(error)}",
         f"  {hidden_first_line(describe_error(error))[:MAX_ERROR_LENGTH]}",
         f"  {_advice_for(invariant)}",
@@ -45,13 +45,13 @@ def _advice_for(invariant: Invariant) -> str:
 
 
 def _last_line_of_user(error: BaseException) -> str:
-    """Return the place and the source of the user's line that is nearest to the exception."""
+    """Return the file, number and source of the user's line that is nearest to the exception."""
     frames = list(walk_tb(error.__traceback__))
     own = [(frame, line) for frame, line in frames if not is_known_library(module_of(frame))]
     frame, line = (own or frames)[-1]
     file = frame.f_code.co_filename
-    return f"{_format_place(file, line)}: {getline(file, line).strip()}"
+    return f"{_format_location(file, line)}: {getline(file, line).strip()}"
 
 
-def _format_place(file: str, line: int) -> str:
+def _format_location(file: str, line: int) -> str:
     return f"{relative_path(Path(file))}:{line}"

@@ -27,7 +27,7 @@ from wavetank.stateful.unittest_case import REPLAY_IN_PLACE
 
 
 class Replay:
-    """That of a ``trace`` through a ``test``. ``work`` gets the class in place of the search.
+    """The replay of a ``trace`` through a ``test``. ``work`` gets the class instead of a search.
 
     - ``item``: the copy of the test, which saves no trace and tries no fix.
     - ``failures``: the traces that the copy would have saved.
@@ -57,7 +57,7 @@ class Replay:
             yield
 
     def _expect_failure(self) -> None:
-        """A strict mark does not apply, because the test may now fail by other steps."""
+        # A strict mark does not apply, because the test may now fail by other steps.
         may_run = all(each.kwargs.get("run", True) for each in self.item.iter_markers("xfail"))
         reason = f"{self.test.nodeid} is expected to fail"
         mark = pytest.mark.xfail(reason=reason, strict=False, run=may_run)
@@ -69,7 +69,8 @@ class Replay:
             self._work(machine_of_trace(test, self.trace))
 
     def _replay_machine(self, machine: MachineClass) -> bool:
-        """A ``runTest`` may run other machines too, and the trace's may have a new name."""
+        """Replay the trace if it belongs to this machine, and return whether it does."""
+        # A ``runTest`` may run other machines too, and the trace's machine may have a new name.
         __tracebackhide__ = True
         case: Any = self.item.cls
         is_gone = "<locals>" not in self._record.name and find_machine(self._record) is None

@@ -50,14 +50,14 @@ def _hide(text: str) -> str:
 
 
 def _hide_named(name: object, value: object) -> object:
-    """JUnit has the text of a property."""
+    """Hide the passwords in a named value. Its text counts, because JUnit stores that."""
     text = str(value)
     hidden = map_passwords(_hide(text), lambda password: REDACTED, str(name), is_setting=True)
     return value if hidden == text else hidden
 
 
 def _hide_in_error(part: Any) -> None:
-    """Change pytest's objects in place."""
+    """Hide the passwords in a part of a report, by changing pytest's objects in place."""
     if type(part) in (list, tuple):
         for each in part:
             _hide_in_error(each)

@@ -33,7 +33,7 @@ def explain_without_values(
 
 
 class _Masks:
-    """Equal operands get equal placeholders, so the diff still shows where the two differ."""
+    """Masks operands. Equal ones get equal placeholders, so the diff shows where they differ."""
 
     def __init__(self, hide: Callable[[str], str]) -> None:
         self._hide = hide

@@ -29,7 +29,8 @@ def kind_of(item: pytest.Item) -> KindOfTest | None:
 
 def select_test(saved: SavedTest, tests: Sequence[pytest.Item]) -> pytest.Function | None:
     """Return the test with the saved ID. If its file is gone, return the only one of its name."""
-    named = [each for each in _of_kind(saved, tests) if _name(each.nodeid) == _name(saved.nodeid)]
+    name = _without_file(saved.nodeid)
+    named = [each for each in _of_kind(saved, tests) if _without_file(each.nodeid) == name]
     if exact := [each for each in named if each.nodeid == saved.nodeid]:
         return exact[0]
     if not named or (named[0].config.rootpath / saved.file).is_file():
@@ -70,6 +71,5 @@ def _of_kind(saved: SavedTest, tests: Sequence[pytest.Item]) -> list[pytest.Func
     return [each for each in functions if kind_of(each) is saved.kind]
 
 
-def _name(nodeid: str) -> str:
-    """Return the class, the function and the parameters."""
+def _without_file(nodeid: str) -> str:
     return nodeid.partition("::")[2]

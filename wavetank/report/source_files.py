@@ -25,7 +25,7 @@ _FILE_BY_ACTION_MODULE = {
     "model/cluster/process_actions": "model/cluster/informers.py",
     "model/cluster/servers": "model/apiserver/watch_cache.py",
 }
-"""These modules only pass an action on to a component. The first matching prefix counts."""
+"""The component behind each module that only passes an action on. The first prefix wins."""
 
 _RAFT_APPLICATION = "model/etcd/server.py, with its store in model/etcd/mvcc.py"
 

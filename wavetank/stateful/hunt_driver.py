@@ -12,9 +12,7 @@ from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
 from wavetank.search.hunts.other_drivers import BudgetMeter, ScenarioInterleaver
 from wavetank.stateful.any_model import machine_for, run_machine
-from wavetank.stateful.hypothesis_api.overhead import (
-    skip_wavetank_constant_scan,
-)
+from wavetank.stateful.hypothesis_api.overhead import skip_wavetank_constant_scan
 from wavetank.stateful.passes.statistics import withdraw_totals
 
 

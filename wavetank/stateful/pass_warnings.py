@@ -107,9 +107,9 @@ def note_call(gaps: Gaps, problem: str, *, is_returned: bool = True) -> bool:
     whether there is a problem that it does not know of.
     """
     frame = users_frame()
-    place = f"{Path(frame.f_code.co_filename).name}:{frame.f_lineno}"
+    source = f"{Path(frame.f_code.co_filename).name}:{frame.f_lineno}"
     is_known = not problem or (is_returned and is_result_used(frame))
-    note_gap(gaps, f"{place} {is_returned}", "" if is_known else f"{problem} ({place})")
+    note_gap(gaps, f"{source} {is_returned}", "" if is_known else f"{problem} ({source})")
     return not is_known
 
 

@@ -143,7 +143,6 @@ def _resume_start(test: MachineTest, start: Any) -> _Start:
 
 
 def _begin_random_run(machine: ModelMachine[Any]) -> Execution[Any]:
-    """Begin the run of Hypothesis's present test case."""
     test = machine._wavetank_test
     known_failure = search_without_runner(test)
 
@@ -186,7 +185,7 @@ def _draw_cluster(test: MachineTest, draw: DrawFunction) -> _Start:
 
 
 def _may_vary(test: MachineTest) -> bool:
-    """An instance in a ``@given`` test draws nothing, because the later draws are the user's."""
+    # An instance in a ``@given`` test draws nothing, because the later draws are the user's.
     return varies_assumptions(test) and machine_factory_of_test() is not None
 
 

@@ -55,7 +55,7 @@ _USES_OF_STATE = {
 
 @memoize_recent_calls(8)
 def may_link_any_objects(config: KubeConfig) -> bool:
-    """Given owners, the example operator and users' requests can each tie an object to a pod."""
+    """Return whether owners, the example operator or a request may tie any object to a pod."""
     has_owners = any(each.metadata.owner_references for each in given_objects(config))
     has_operator = DATABASE_OPERATOR.name in (*config.controllers, *config.extra_controllers)
     return has_owners or has_operator or bool(config.patches or config.requests)

@@ -21,9 +21,7 @@ from wavetank.stateful.execution.scripts import MachineFailure
 from wavetank.stateful.explanation.margins import add_assumed
 from wavetank.stateful.explanation.report import attach_counterexample
 from wavetank.stateful.explanation.shrinking import shrink_failure
-from wavetank.stateful.hypothesis_api.contexts import (
-    machine_factory_of_test,
-)
+from wavetank.stateful.hypothesis_api.contexts import machine_factory_of_test
 from wavetank.stateful.hypothesis_api.machine_settings import for_machine
 from wavetank.stateful.hypothesis_api.overhead import (
     exclude_from_deadline,

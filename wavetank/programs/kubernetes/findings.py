@@ -210,7 +210,7 @@ class TrialRunner:
     def _recurrences(
         self, trial: Trial, cause: Cause, release: KubernetesRelease, plays: int
     ) -> list[RealRun]:
-        """Return those of some plays on a release that have an alarm of this kind."""
+        """Play a trial several times on a release, and return the runs with this cause's alarm."""
         is_comparison = cause.invariant.startswith("releases_")
         runner = self if is_comparison else evolve(self, releases=(release,))
         wanted = evolve(cause, release=release.version, bug="", trigger=())

@@ -57,7 +57,7 @@ _AWAITING_REPAIR = (
     CauseKind.STALE_ROUTE,
     CauseKind.LATE_ROUTE,
 )
-"""These have happened to a pod, and a working control plane makes up for them."""
+"""The causes that have happened to a pod, and that a working control plane makes up for."""
 
 _AWAITING_RECONCILIATION = (
     *_AWAITING_REPAIR,

@@ -100,7 +100,7 @@ class ClusterUnderTest:
             raise Restart(self.uses.new)
 
     def restart_if_wrong_start(self) -> None:
-        """Like :meth:`restart_if_narrow`, but only if even a failure would not count."""
+        """Start again as :meth:`restart_if_narrow` does, if even a failure would not count."""
         if self.uses.has_wrong_start:
             self.restart_if_narrow()
 

@@ -66,7 +66,7 @@ def current_test(machine: MachineClass) -> MachineTest:
 
 
 def _test_in(function: object, machine: MachineClass) -> MachineTest:
-    """Each of Hypothesis's test functions has its own test, since manifests may change between."""
+    # Each of Hypothesis's test functions has its own test, since manifests may change between.
     tests: dict[type, MachineTest] = vars(function).setdefault("wavetank_tests", {})
     if machine not in tests:
         announce_machine(machine)

@@ -24,9 +24,7 @@ from wavetank.stateful.execution.availability import WorstAvailability
 from wavetank.stateful.execution.script_replay import new_machine_from
 from wavetank.stateful.execution.scripts import MachineScript
 from wavetank.stateful.guard.scope import guarding
-from wavetank.stateful.hypothesis_api.contexts import (
-    run_in_hypothesis_test,
-)
+from wavetank.stateful.hypothesis_api.contexts import run_in_hypothesis_test
 from wavetank.stateful.module_state.fresh_runs import fresh_runs
 from wavetank.stateful.options.cluster_defaults import PRESENT_DEFAULTS, ClusterDefaults
 from wavetank.stateful.options.definitions import MachineDefinitions, definitions_of
@@ -36,11 +34,7 @@ from wavetank.stateful.options.machine_setup import MachineSetup
 from wavetank.stateful.options.placement_questions import watching_placements
 from wavetank.stateful.options.setup import load_machine_setup
 from wavetank.stateful.pass_warnings import restart_causes
-from wavetank.stateful.passes.statistics import (
-    MachineTotals,
-    offer_totals,
-    withdraw_totals,
-)
+from wavetank.stateful.passes.statistics import MachineTotals, offer_totals, withdraw_totals
 from wavetank.stateful.runtime.callers import NotSimulated
 from wavetank.stateful.uses import Use, Uses
 
@@ -125,16 +119,16 @@ class MachineTest:
 
     @property
     def has_blob(self) -> bool:
-        """Whether it has ``@reproduce_failure``, which stands for all its random runs."""
+        """Whether the test has ``@reproduce_failure``, which stands for all its random runs."""
         return hasattr(self.factory, "_hypothesis_internal_use_reproduce_failure")
 
     def may_generate(self, wanted: settings) -> bool:
-        """Return whether it looks for new failures, and does not only repeat a known one."""
+        """Return whether the test looks for new failures, and does not only repeat a known one."""
         return Phase.generate in wanted.phases and not self.has_blob
 
     @property
     def has_fixed_runs(self) -> bool:
-        """Whether it may add runs with a fixed seed. ``on_run`` gets only those of the settings."""
+        """Whether the test may add runs with a fixed seed, which ``on_run`` must not get."""
         return not self.definitions.has_on_run
 
     # What its runs have covered.
@@ -266,7 +260,7 @@ class MachineTest:
 
     @property
     def wants_fair_time(self) -> bool:
-        """Whether healthy components finish their work before time passes in its runs."""
+        """Whether healthy components finish their work before time passes in the test's runs."""
         return self.definitions.wants_fair_time(self.options)
 
     def new_template(self) -> ModelMachine[Any]:

@@ -14,10 +14,10 @@ SHARE_AFTER_TIMELINES = 0.2
 """The share of the default ``max_examples`` that an application's test runs after its timelines."""
 
 SHARE_AFTER_CLIMB = 0.1
-"""That share after the guided search (``engine/climb.py``), which does what random runs would."""
+"""The share after the guided search (``engine/climb.py``), which does what random runs would."""
 
 SHARE_WITH_RULES = 0.75
-"""That share after the guided search, if the random runs try further calls of rules."""
+"""The share after the guided search, if the random runs try further calls of rules."""
 
 MAX_PODS_FOR_ALL_RUNS = 20
 """Pods above which there are fewer random runs of the whole cluster, in proportion."""
@@ -34,7 +34,7 @@ class RandomRunPlan:
     - ``whole_cluster_share``: the share of ``max_examples`` that runs of the whole cluster get.
     - ``default_share``: the share that they get of the default ``max_examples``.
     - ``wants_sequences``: whether the present ones are sequences of the user's rules.
-    - ``library_work``: that of the first call of a procedure which has had any.
+    - ``library_work``: the work of client libraries in the first procedure call that had any.
     - ``is_released``: whether the timelines have ended.
     """
 
@@ -101,11 +101,10 @@ class RandomRunPlan:
 
 
 def _leaves_calls_to_random_runs(totals: MachineTotals) -> bool:
-    """Timelines try few arguments of the user's rules, and only short sequences of calls."""
+    # Timelines try few arguments of the user's rules, and only short sequences of calls.
     if not totals.user_code.calls:
         return False
     has_one_choice = totals.timelines is not None and len(totals.timelines.singles) == 1
     are_called_once = all(each.is_procedure for each in totals.facts.rule_options.values())
-    return not (has_one_choice or are_called_once) or bool(
-        totals.user_code.sampled or totals.unplayed
-    )
+    has_untried_calls = bool(totals.user_code.sampled or totals.unplayed)
+    return has_untried_calls or not (has_one_choice or are_called_once)

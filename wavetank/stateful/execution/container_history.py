@@ -198,7 +198,7 @@ def _exits_in_status(pod: Pod) -> Iterator[tuple[str, str, int, Terminated]]:
 
 
 def _reported_exits(model: Model[Any], step: _Step, sandbox: Sandbox) -> dict[str, Terminated]:
-    """A kubelet can stop a pod, report that and delete the object in one step of a run."""
+    # A kubelet can stop a pod, report that and delete the object in one step of a run.
     exits: dict[str, Terminated] = {}
     for _, transition in model.transitions(step.before, step.action):
         pod = control_plane_of(transition.state).object(Pod, sandbox.key)
@@ -242,7 +242,7 @@ class ContainerHistory:
         return sorted(self._derive().runs, key=lambda each: each.started_at)
 
     def _forget_steps_after(self, number: int) -> None:
-        """A run returns to an earlier state after its recovery phase."""
+        # A run returns to an earlier state after its recovery phase.
         while self._steps and self._steps[-1].number > number:
             self._steps.pop()
             self._derived = None

@@ -11,9 +11,7 @@ from wavetank.stateful.calls.failure_kinds import CallNotEnabled, InvalidScript
 from wavetank.stateful.conditions import holds
 from wavetank.stateful.execution.run_arguments import Argument
 from wavetank.stateful.execution.scripts import MachineScript, RuleInvocation
-from wavetank.stateful.hypothesis_api.strategy_values import (
-    example_records,
-)
+from wavetank.stateful.hypothesis_api.strategy_values import example_records
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine
@@ -32,17 +30,16 @@ def repeat_call_if_enabled(machine: ModelMachine[Any], call: RuleInvocation) -> 
 
 def _arguments_for(machine: ModelMachine[Any], call: RuleInvocation) -> dict[str, Argument]:
     """Return this run's arguments for a call, or raise ``CallNotEnabled``."""
-    execution = machine._wavetank
-    rule = execution.definitions.rules[call.rule]
+    run_arguments = machine._wavetank.arguments
+    rule = machine._wavetank_definitions.rules[call.rule]
     if set(call.arguments) != set(rule.arguments):
         raise InvalidScript(f"rule {call.rule} now takes other arguments")
-    bundles = execution.arguments.bundles
     for each in rule.bundles:  # a precondition may rely on these
-        if not bundles.contents(each.name):
+        if not run_arguments.bundles.contents(each.name):
             raise CallNotEnabled(f"the Bundle {each.name} is empty")
     if not all(holds(machine, each, machine) for each in rule.preconditions):
         raise CallNotEnabled(f"the precondition of {call.rule} is false")
-    return execution.arguments.repeat_all(call, rule.arguments)
+    return run_arguments.repeat_all(call, rule.arguments)
 
 
 def call_without_hypothesis(
@@ -50,19 +47,20 @@ def call_without_hypothesis(
 ) -> None:
     """Make a call, add its result to the Bundles that it targets, and check the invariants."""
     execution = machine._wavetank
+    run_arguments = execution.arguments
     rule = execution.definitions.rules[planned.rule]
-    call = execution.arguments.record_call(planned, arguments)
+    call = run_arguments.record_call(planned, arguments)
     values = {name: each.value for name, each in arguments.items()}
     result = execution.call_rule(call, rule.function, values)
-    execution.arguments.bundles.add_result(call, rule.targets, result)
+    run_arguments.bundles.add_result(call, rule.targets, result)
     execution.check_invariants()
 
 
 def simplest_initializers(machine: ModelMachine[Any]) -> Iterator[RuleInvocation]:
     """Yield a call of each initializer with its simplest arguments, or raise ``InvalidScript``."""
-    own = machine._wavetank.definitions
-    for name in sorted(own.initializers):
-        strategies = own.rules[name].arguments
+    definitions = machine._wavetank.definitions
+    for name in sorted(definitions.initializers):
+        strategies = definitions.rules[name].arguments
         if type(st.data()) in map(type, strategies.values()):
             raise InvalidScript(f"@initialize {name} takes st.data()")
         examples = {key: example_records(each) for key, each in strategies.items()}
@@ -75,8 +73,9 @@ def missing_initializers(
     machine: ModelMachine[Any], script: MachineScript
 ) -> Iterator[RuleInvocation]:
     """Yield calls of the initializers that the script lacks; every run needs them all."""
+    definitions = machine._wavetank.definitions
     called = {entry.rule for entry in script.entries if isinstance(entry, RuleInvocation)}
-    for name in sorted(machine._wavetank.definitions.initializers - called):
-        if machine._wavetank.definitions.rules[name].arguments:
+    for name in sorted(definitions.initializers - called):
+        if definitions.rules[name].arguments:
             raise InvalidScript(f"the arguments of @initialize {name} are unknown")
         yield RuleInvocation(name, {})

@@ -17,6 +17,7 @@ if TYPE_CHECKING:
     from wavetank.model.etcd.mvcc import Store
     from wavetank.model.semantic_types import MemberId
     from wavetank.stateful.execution.execution import Execution
+    from wavetank.stateful.execution.simulated_time import SimulatedTime
 
 
 class PastStore(NamedTuple):
@@ -39,15 +40,16 @@ class FollowerLag:
         """Remember the stores of a run from now on, unless that has begun."""
         if not self._is_following:
             self._is_following = True
-            self._note_stores(execution)
-            execution.time.observers.append(lambda *_: self._note_stores(execution))
+            time = execution.time
+            self._note_stores(execution.state, time)
+            time.observers.append(lambda *_: self._note_stores(execution.state, time))
 
-    def _note_stores(self, execution: Execution[EtcdState]) -> None:
-        """A member that has restarted passes through stores that it has left behind long ago."""
-        for member, server in execution.state.servers():
+    def _note_stores(self, state: EtcdState, time: SimulatedTime) -> None:
+        # A member that has restarted passes through stores that it has left behind long ago.
+        for member, server in state.servers():
             latest = self._latest.setdefault(member, server.store)
             if server.store is not latest and server.store.revision >= latest.revision:
-                now = execution.time.now
+                now = time.now
                 newest = PastStore(latest, round(now + MAX_LAG_SECONDS, 3))
                 self._past[member] = [newest, *self.past_stores(member, latest, now)]
                 self._latest[member] = server.store

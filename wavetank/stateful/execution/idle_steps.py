@@ -18,7 +18,7 @@ _IDLE_RULE = Rule(targets=(), function=idle, arguments={}, preconditions=())
 
 
 class _RulesOrIdle(RuleStrategy):
-    """The idle rule is not among the machine's rules, where it would take a share of the calls."""
+    """Draws the idle rule if no other is valid. Among the rules, it would get a share of calls."""
 
     machine: ModelMachine[Any]
 
@@ -29,7 +29,8 @@ class _RulesOrIdle(RuleStrategy):
 
 
 def allow_idle_steps(machine: ModelMachine[Any]) -> None:
-    """Call this before the first draw. A machine with the built-in rules always has one to draw."""
+    """Let Hypothesis draw the idle rule, unless the machine has the built-in rules."""
+    # This must precede the first draw.
     test = machine._wavetank_test
     if test.definitions.has_procedure and not test.options.built_in_rules:
         vars(machine)["_rules_strategy"] = _RulesOrIdle(machine)

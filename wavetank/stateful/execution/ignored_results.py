@@ -41,11 +41,9 @@ def reject_ignored_last_wait(execution: Execution[Any]) -> None:
         if not _is_last_statement(frame, line):
             return
         if frame.f_code is getattr(unwrap(test), "__code__", None):
-            cause = (
-                f"the test ends with a wait that failed ({_place(caller, caller.f_lineno)}), "
-                "and nothing checks that; assert its result"
-            )
-            leave_undecided(execution.machine, cause)
+            source = _file_and_line(caller, caller.f_lineno)
+            cause = f"the test ends with a wait that failed ({source}), and nothing checks that"
+            leave_undecided(execution.machine, f"{cause}; assert its result")
             return
 
 
@@ -63,8 +61,8 @@ def reject_swallowed_violation(execution: Execution[Any]) -> None:
     handler = _handler_of_assertion(catcher.tb_frame.f_code.co_filename, catcher.tb_lineno)
     if handler is not None and "AssertionError" not in _names_caught_by(handler):
         cause = (
-            f"the handler at {_place(catcher.tb_frame, handler.lineno)} has caught a violated "
-            "claim; catch less, or expect it with pytest.raises(AssertionError)"
+            f"the handler at {_file_and_line(catcher.tb_frame, handler.lineno)} has caught a "
+            "violated claim; catch less, or expect it with pytest.raises(AssertionError)"
         )
         leave_undecided(execution.machine, cause)
 
@@ -112,5 +110,5 @@ def _has_line(statements: Sequence[ast.stmt], line: int) -> bool:
     return statements[0].lineno <= line <= (statements[-1].end_lineno or 0)
 
 
-def _place(frame: FrameType, line: int) -> str:
+def _file_and_line(frame: FrameType, line: int) -> str:
     return f"{Path(frame.f_code.co_filename).name}:{line}"

@@ -11,7 +11,6 @@ from attrs import frozen
 
 from wavetank.core.runs.fair_schedule import is_fair_work
 from wavetank.core.traces.disturbances import is_disturbance
-from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.manifests.inventory.workloads import POD_SOURCE_KINDS
 from wavetank.model.api.meta import KubeObject, controller_of, key_of
 from wavetank.model.cluster.clock import PassTime
@@ -75,6 +74,7 @@ class Journal:
 
     def __init__(self, execution: Execution[Any]) -> None:
         self._execution = execution
+        self._checks = execution.own_invariants
         self._entries: list[Entry] = []
         self._claims: set[RequestClaim] = set()
         self._before_final_deletions: list[Ending] = []
@@ -107,7 +107,7 @@ class Journal:
         self._has_left_pause = False
 
     def note_healed(self, repairs: Iterable[Action]) -> None:
-        """Record those repairs that will look like routine work, such as a probe that passes."""
+        """Record the repairs that will look like routine work, such as a probe that passes."""
         for each in repairs:
             if is_fair_work(self._execution.model, each):
                 self._add(each)
@@ -115,7 +115,7 @@ class Journal:
     def note_claims(self) -> None:
         """Record the claims about requests that are checked from now on."""
         self._forget_deletions()
-        for each in self._execution.own_invariants.invariants:
+        for each in self._checks.invariants:
             claim = request_claim_of(each.function)
             if claim is not None and claim not in self._claims:
                 self._claims.add(claim)
@@ -127,7 +127,7 @@ class Journal:
         self._add(Mark.BEGIN_UNCHECKED)
 
     def end_pause(self) -> None:
-        """Record that it ends."""
+        """Record that a block of ``unchecked()`` ends."""
         self._open_pauses -= 1
         self._has_left_pause = True
         self._add(Mark.END_UNCHECKED)
@@ -141,7 +141,7 @@ class Journal:
             return
         if self._has_waited or not self._before_final_deletions:
             self._before_final_deletions.append(self._ending())
-        start = control_plane_of(self._execution.setup.start.state)
+        start = self._execution.setup.start_plane
         if start.stored_object(deleted.kind, key_of(deleted)) is not None:
             self.ends_with_clean_up = True
 
@@ -160,7 +160,7 @@ class Journal:
         self._has_waited = False
 
     def _entry(self, event: Action | RequestClaim | Mark) -> Entry:
-        is_in_outage = bool(self._execution.own_invariants.false_since)
+        is_in_outage = bool(self._checks.false_since)
         return Entry(event, self._execution.plane, self._has_waited, self._has_read, is_in_outage)
 
 

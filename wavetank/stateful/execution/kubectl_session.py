@@ -19,7 +19,7 @@ class KubectlSession:
 
     - ``error``: why the last call has failed, or None.
     - ``stats``: how many were accepted or rejected.
-    - ``has_seen_blocked_drain``: whether the user's code has used the result of one.
+    - ``has_seen_blocked_drain``: whether the user's code has used the result of a blocked drain.
     """
 
     def __init__(self) -> None:

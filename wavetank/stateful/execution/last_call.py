@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 
 def log_of_last_call(machine: ModelMachine[Any], script: MachineScript) -> RuleLog | None:
-    """Run a script, and return the log of the call with which it ends, with the places in it."""
+    """Run a script, and return the log of its last call, which lists the injection points."""
     unended = evolve(script, ends=False)
     instance = new_replay_machine(machine, unended)
     execution = instance._wavetank
@@ -27,8 +27,7 @@ def log_of_last_call(machine: ModelMachine[Any], script: MachineScript) -> RuleL
     with suppress(InvalidScript, OutsideSlice):
         run_script_on_new_machine(instance, unended)
     reset_hypothesis_targets()
-    spans = (each for each in execution.script.spans if each.entry == script.entries[-1])
-    return next((each.log for each in spans if each.log is not None), None)
+    return execution.script.log_of(script.entries[-1])
 
 
 def why_last_call_is_not_made(machine: ModelMachine[Any], script: MachineScript) -> str:
@@ -41,6 +40,6 @@ def why_last_call_is_not_made(machine: ModelMachine[Any], script: MachineScript)
         return str(error)
     finally:
         reset_hypothesis_targets()
-    if any(each.entry == script.entries[-1] for each in execution.script.spans):
+    if any(entry == script.entries[-1] for entry in execution.script.entries):
         return ""
     return f"{failure.name} fails" if failure else execution.calls.first_skipped

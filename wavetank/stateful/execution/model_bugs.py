@@ -2,29 +2,30 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from wavetank.core.errors import InternalError
 from wavetank.core.models import has_user_extensions
 from wavetank.core.runs.internal_errors import describe_bug
+from wavetank.core.runs.run import Run
 from wavetank.core.runs.step_failures import InternalFinding
+from wavetank.stateful.options.definitions import MachineDefinitions
+from wavetank.stateful.options.machine_options import MachineOptions
 from wavetank.stateful.pass_warnings import is_plain_test
 
-if TYPE_CHECKING:
-    from wavetank.stateful.execution.execution import Execution
 
-
-def raise_if_model_has_crashed(execution: Execution[Any]) -> None:
-    """Judge the first finding of a run.
+def raise_if_model_has_crashed(
+    run: Run[Any], definitions: MachineDefinitions, options: MachineOptions
+) -> None:
+    """Raise ``InternalError`` if a run's first finding is an exception in a step of the model.
 
     ``no_step_raises`` remains a counterexample where the model is under test: in a class without
     rules or invariants of its own, with an injected bug, or with the user's extensions.
     """
-    finding = execution.run.findings[0]
+    finding = run.findings[0]
     if not isinstance(finding, InternalFinding):
         return
-    own = execution.definitions
-    has_own_code = own.rules or own.invariants or is_plain_test(execution.machine)
-    is_changed = execution.options.defect or has_user_extensions(execution.model.name)
+    has_own_code = definitions.rules or definitions.invariants or is_plain_test(definitions.machine)
+    is_changed = options.defect or has_user_extensions(run.model.name)
     if has_own_code and not is_changed:
         raise InternalError(describe_bug(f"in a step of the model: {finding.evidence[0]}"))

@@ -89,17 +89,18 @@ def repeat_entries(
 
 
 def _repeat_claim(execution: Execution[Any], claim: RequestClaim) -> None:
-    """Without a lag, a container's exit and its endpoint's removal count as simultaneous."""
+    """Add a claim. Without a lag, a container's exit and its endpoint's removal are one instant."""
     has_lag = execution.plane.config.endpoint_lag
     execution.add_claim(claim if has_lag else claim.ignoring_instants())
 
 
 def _repeat_action(execution: Execution[Any], action: Action, original: ControlPlane) -> None:
     """Take a disturbance or a repair. The schedule takes any other step when it is due."""
-    schedule = execution.time.schedule
+    time = execution.time
+    schedule = time.schedule
     if action in schedule.outages.held:
         repairs = _with_added_processes(action, schedule.outages.held, original)
-        execution.time.take_fair_steps(schedule.heal(repairs))
+        time.take_fair_steps(schedule.heal(repairs))
     elif is_disturbance(execution.model, action):
         execution.advance_if_enabled(action, as_is=True)
 
@@ -130,7 +131,10 @@ def _repeat_wait(execution: Execution[Any], entry: Entry, seconds: int, settling
         return
     due = time.clock + seconds
     wanted = _progress_of(entry.plane)
-    if not time.step_until(lambda: time.clock >= due and _progress(execution) == wanted, due):
+    has_caught_up = time.step_until(
+        lambda: time.clock >= due and _progress_of(execution.plane) == wanted, due
+    )
+    if not has_caught_up:
         _catch_up(execution, wanted)
     if begins_checks:
         time.run_for(settling)
@@ -142,18 +146,15 @@ def _catch_up(execution: Execution[Any], wanted: Counter[Hashable]) -> None:
     """Wait until the pods have got as far as ``wanted``, or have stopped changing."""
     time = execution.time
     end = time.clock + MAX_CATCH_UP_SECONDS
-    while (seen := _progress(execution)) != wanted and time.clock < end:
+    while (seen := _progress_of(execution.plane)) != wanted and time.clock < end:
         if not _wait_for_change(execution, seen):
             return
 
 
 def _wait_for_change(execution: Execution[Any], seen: Counter[Hashable]) -> bool:
     time = execution.time
-    return time.step_until(lambda: _progress(execution) != seen, time.clock + QUIET_SECONDS)
-
-
-def _progress(execution: Execution[Any]) -> Counter[Hashable]:
-    return _progress_of(execution.plane)
+    deadline = time.clock + QUIET_SECONDS
+    return time.step_until(lambda: _progress_of(execution.plane) != seen, deadline)
 
 
 def _progress_of(plane: ControlPlane) -> Counter[Hashable]:

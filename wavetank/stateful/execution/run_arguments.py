@@ -56,7 +56,7 @@ class Argument:
     depends_on_run: bool = False
 
     def _repr_pretty_(self, printer: Any, cycle: bool) -> None:
-        """Hypothesis prints the value in its list of steps."""
+        # Hypothesis prints the value in its list of steps.
         printer.pretty(self.value)
 
 
@@ -248,7 +248,7 @@ class RunArguments:
 
 
 def _shortest_record(argument: Argument) -> Any:
-    """A constant is its own record. The strategy of a draw from ``st.data()`` may vary, though."""
+    """Return a constant as its own record, unless its strategy may vary, as in ``st.data()``."""
     record = argument.record
     if isinstance(record, Draw) and not argument.depends_on_run and is_constant(record.value):
         return record.value
@@ -256,7 +256,7 @@ def _shortest_record(argument: Argument) -> Any:
 
 
 def _with_present_position(record: Draw, strategy: Strategy) -> Draw:
-    """Follow a constant to its place among the listed values, which depend on the earlier steps."""
+    """Update a constant's position among the listed values, which depend on the earlier steps."""
     listed = sampled_from_values(strategy)
     if listed is None or not is_constant(record.value):
         return record

@@ -7,7 +7,12 @@ from copy import copy
 
 from wavetank.model.interface import Action
 from wavetank.stateful.calls.rule_log import RuleLog
-from wavetank.stateful.execution.scripts import EntryActionSpan, MachineScript, RuleInvocation
+from wavetank.stateful.execution.scripts import (
+    EntryActionSpan,
+    MachineScript,
+    RuleInvocation,
+    ScriptEntries,
+)
 from wavetank.stateful.runtime.run_status import RunMode
 
 
@@ -32,6 +37,25 @@ class ScriptLog:
     def has_begun(self) -> bool:
         """Whether the machine's set-up is over. Its actions belong to every run."""
         return self.first_action is not None
+
+    @property
+    def entries(self) -> ScriptEntries:
+        """The actions and the calls of rules that the run has taken."""
+        return tuple(span.entry for span in self.spans)
+
+    @property
+    def calls(self) -> list[RuleInvocation]:
+        """The calls of the user's rules among the entries."""
+        return [span.entry for span in self.spans if isinstance(span.entry, RuleInvocation)]
+
+    @property
+    def logs(self) -> list[RuleLog]:
+        """The log of each call. An atomic rule has none."""
+        return [span.log for span in self.spans if span.log is not None]
+
+    def log_of(self, entry: Action | RuleInvocation) -> RuleLog | None:
+        """Return the log of the first entry that equals this one, or None."""
+        return next((span.log for span in self.spans if span.entry == entry), None)
 
     def begin(self, first_action: int) -> None:
         """Begin the script after that many actions."""

@@ -46,5 +46,5 @@ class UncachedStepRunner(StepCache):
         raise NotImplementedError
 
     def derive[T](self, run: Run[Any], key: Hashable, make: Callable[[], T]) -> T:
-        """Return ``make()``."""
+        """Return ``make()``, without caching it."""
         return make()

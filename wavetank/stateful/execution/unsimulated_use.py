@@ -23,7 +23,7 @@ from wavetank.stateful.pass_warnings import Gaps, note_gap
 _KEY_PREFIX = "unsimulated: "
 
 _SECRET_VALUES = "a value of a Secret that is encrypted, or is set at run time, reads as {}"
-"""Only a failure says this, because a test that passes has probably read just the keys."""
+"""A cause that only a failure shows: a test that passes has probably read just the keys."""
 
 
 def note_write(gaps: Gaps, old: Any, new: Any) -> None:

@@ -47,7 +47,7 @@ class _ClockReader:
 
 @frozen(eq=False, repr=False)
 class _WatchedTimer(LeaseTimer):
-    """It gives ``LeaseTimer`` as its class, so that it equals a plain timer."""
+    """A timer that reports reads of ``left``. It poses as ``LeaseTimer``, to equal a plain one."""
 
     on_read: Callable[[], None] = field(repr=False)
 

@@ -32,12 +32,7 @@ from wavetank.stateful.claims.own_invariants import (
     deadline_key,
     failed_subject,
 )
-from wavetank.stateful.claims.subjects import (
-    Selection,
-    format_names,
-    selected_pods,
-    subjects_of,
-)
+from wavetank.stateful.claims.subjects import Selection, format_names, selected_pods, subjects_of
 from wavetank.stateful.context.case_failures import CaseFailure
 from wavetank.stateful.context.machine_test import MachineTest
 from wavetank.stateful.execution.scripts import MachineFailure, RuleInvocation
@@ -48,7 +43,7 @@ from wavetank.stateful.traces.machine_traces import add_section
 FAILING_SUBJECTS_TITLE = "All failures"
 
 _STRUCTURAL_CAUSES = (CauseKind.SINGLE_REPLICA, CauseKind.COLOCATED)
-"""These say why a disturbance was enough, so they are listed besides the main cause."""
+"""The causes that say why a disturbance was enough. They are listed besides the main cause."""
 
 
 def add_failing_subjects(test: MachineTest, failure: CaseFailure, wanted: settings) -> None:
@@ -82,7 +77,7 @@ class _Survey:
     def play(self) -> None:
         """Play the timelines under all assumptions, until every subject has failed."""
         order = SearchOrder(self._client, is_counted=False)
-        while not self._is_complete():
+        while not self._has_every_subject_failed():
             outcome = order.play()
             if outcome.timeline is None:
                 self._played = order.coverage()
@@ -92,8 +87,7 @@ class _Survey:
             else:
                 self._set_aside(outcome.failure, outcome.timeline.assumptions)
 
-    def _is_complete(self) -> bool:
-        """Return whether every subject of every claim has failed."""
+    def _has_every_subject_failed(self) -> bool:
         selections = self._test.subjects.selections.items()
         return all(
             (name, key) in self.failures for name, each in selections for key in each.checked
@@ -144,7 +138,7 @@ class _Survey:
             yield f"{format_count(times, 'timeline')} ended early, at {reason}"
         if self._played:
             yield from self._describe_search()
-        elif not self._is_complete():
+        elif not self._has_every_subject_failed():
             yield "the search was interrupted, so the others are undecided"
 
     def _describe_search(self) -> Iterator[str]:
@@ -192,10 +186,8 @@ def _usable_assumptions(test: MachineTest) -> Iterator[Assumptions]:
 
 def add_packing_to_summary(test: MachineTest) -> None:
     """Say in the summary of a pass which Services never had all their pods on one node."""
-    if test.subjects.selections:
-        totals = test.totals
-        if totals.timelines is not None:
-            totals.add_slice_lines(_describe_packing(test))
+    if test.subjects.selections and test.totals.timelines is not None:
+        test.totals.add_slice_lines(_describe_packing(test))
 
 
 def _describe_packing(test: MachineTest) -> Iterator[str]:

@@ -48,9 +48,7 @@ from wavetank.stateful.context.machine_test import MachineTest, case_conditions
 from wavetank.stateful.execution.script_replay import rerun_script
 from wavetank.stateful.execution.scripts import MachineFailure, MachineScript
 from wavetank.stateful.hypothesis_api.contexts import run_in_hypothesis_test
-from wavetank.stateful.hypothesis_api.overhead import (
-    without_statistics,
-)
+from wavetank.stateful.hypothesis_api.overhead import without_statistics
 from wavetank.stateful.options.machine_setup import MachineSetup
 from wavetank.stateful.passes.statistics import separate_totals
 from wavetank.stateful.searches.searches import find_failure
@@ -119,7 +117,7 @@ def _is_client(log: RuleLog) -> bool:
 
 
 def _needs_interrupted_client(failure: MachineFailure) -> bool:
-    """Shrinking has left only the injections that the failure needs."""
+    # Shrinking has left only the injections that the failure needs.
     logs = (log for _, log in failure.procedures if _is_client(log))
     return any(each.interruption in _OF_CLIENTS for log in logs for each in log.injected)
 
@@ -253,7 +251,7 @@ class _MachineTrials:
         return play_on_new_instance(machine, StepCache(), play, False, run.assumptions, on_start)
 
     def _play_single_disturbances(self, machine: ModelMachine[Any]) -> Refutation | None:
-        """Play them under all assumptions, on the slice of the failure if it has one."""
+        """Play each single disturbance under all assumptions, on the failure's slice if any."""
         if not varies_assumptions(self._test):
             return None
         client = MachineClient(machine, self._wanted)

@@ -38,7 +38,7 @@ def _describe_violation(checker: Checker[object], failed: Run[object]) -> Iterat
     invariant = run.findings[0].invariant
     evidence = run.findings[0].evidence
     if invariant in checker.invariants:  # a step that raises is the failure itself
-        place = f"step {len(run.actions)}" if run.actions else "the initial state"
+        moment = f"step {len(run.actions)}" if run.actions else "the initial state"
         yield "this failure may be a fault of wavetank's model, and not of your application"
-        yield f"{place} violates the built-in invariant {invariant.name}: {evidence[0]}"
+        yield f"{moment} violates the built-in invariant {invariant.name}: {evidence[0]}"
         yield "`check_model = True` tests the model on your cluster; please report the trace"

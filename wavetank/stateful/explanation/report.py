@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 
 def attach_counterexample(machine: ModelMachine[Any], failure: MachineFailure) -> None:
-    """Give the failure's error its steps and its trace. That of a plain run carries the run."""
+    """Give the failure's error its steps and its trace, unless it is a plain run of a model."""
     if not is_plain_run(failure):
         options = machine._wavetank.options
         attach_trace(failure, None if options.defect is None else defect_named(options.defect).id)

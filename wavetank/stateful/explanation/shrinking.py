@@ -67,7 +67,7 @@ def shrink_failure(machine: ModelMachine[Any], found: MachineFailure) -> Machine
 
 
 class _Shrinker:
-    """Tries variants of the script of a failure, each on a new instance like ``machine``."""
+    """Tries simpler scripts for a failure, each on a new instance like ``machine``."""
 
     def __init__(self, machine: ModelMachine[Any], found: MachineFailure) -> None:
         self._machine = machine
@@ -218,12 +218,12 @@ class _Shrinker:
 
 
 def _has_repeatable_procedure(failure: MachineFailure) -> bool:
-    """Real components have races of their own."""
+    # Real components have races of their own.
     return bool(failure.procedures) and not isinstance(failure.start, UncachedStepRunner)
 
 
 def _simpler_injections(inside: tuple[Injection, ...]) -> Iterator[tuple[Injection, ...]]:
-    """Yield them without one, with one at the start of its wait, or with a shorter delay."""
+    """Yield the injections with one dropped, moved to the start of its wait, or delayed less."""
     for position, each in enumerate(inside):
         earlier = inside[:position]
         later = inside[position + 1 :]

@@ -98,7 +98,7 @@ def _is_lost(machine: MachineClass, mixin: type, name: str, hider: type) -> bool
 
 
 def _is_bookkeeping(name: str, member: object) -> bool:
-    """Python, Hypothesis and wavetank store private attributes on each class."""
+    # Python, Hypothesis and wavetank store private attributes on each class.
     if name.startswith("__"):
         return name not in _HOOKS
     is_stored = name.startswith(("_wavetank", "_hypothesis")) or name == "_test_case"
@@ -106,8 +106,9 @@ def _is_bookkeeping(name: str, member: object) -> bool:
 
 
 def _is_clash(machine: MachineClass, mixin: type, name: str, hider: type) -> bool:
-    """Among the user's own classes, the order of the bases is a way to choose a helper or a value.
+    """Return whether the class ``hider`` hides a member of a ``mixin`` by mistake.
 
+    Among the user's own classes, the order of the bases is a way to choose a helper or a value.
     It is also a way to override a member of a base machine, and to turn a check off with None.
     """
     if is_library_class(hider):

@@ -100,7 +100,7 @@ def _is_list(value: object) -> bool:
 
 
 def _is_instance(value: object, declared: Any) -> bool:
-    """A Boolean is no number, a whole number is a number, and one item stands for a list of it."""
+    # A Boolean is no number, a whole number is a number, and one item stands for a list of it.
     kind = get_origin(declared) or declared
     if kind is Any:
         return True

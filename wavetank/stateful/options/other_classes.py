@@ -27,7 +27,7 @@ def advise_class_for_model(model: str) -> str:
 
 
 def advise_class_for_config(config: object) -> str:
-    """Like :func:`advise_class_for_model`, for the model that takes this configuration."""
+    """Return the end of an error message, for the model that takes this configuration."""
     return advise_class_for_model(_MODELS_BY_CONFIG.get(type(config).__name__, ""))
 
 

@@ -20,19 +20,17 @@ from wavetank.model.json_data import map_strings
 
 def with_pod_names_of(trace: Trace, config: Any) -> Any:
     """Return ``config`` with the hashes of the trace's templates that have a placeholder."""
-    saved = {
-        at: text for at, text in _texts_by_place(trace.config).items() if has_placeholder(text)
-    }
+    saved = {at: text for at, text in _texts_by_path(trace.config).items() if has_placeholder(text)}
     if not saved:
         return config
-    originals = {saved[at]: text for at, text in _texts_by_place(config).items() if at in saved}
+    originals = {saved[at]: text for at, text in _texts_by_path(config).items() if at in saved}
     hashes = hashes_for_changed_templates(
         trace, lambda data: map_strings(data, lambda text: originals.get(text, text))
     )
     return with_cluster_config(config, template_hashes=hashes)
 
 
-def _texts_by_place(config: Any) -> dict[Any, str]:
+def _texts_by_path(config: Any) -> dict[Any, str]:
     cluster = cluster_config(config)
     assert cluster is not None
     return {

@@ -45,7 +45,7 @@ def with_secret_values(config: Any, read_objects: Iterable[Any]) -> Any:
 
 
 def _read_again(secret: Secret) -> Any:
-    """A Secret in the option ``config`` has a manifest if ``load_manifest_model`` has read it."""
+    """Return a Secret of ``config`` as its manifest has it, if ``load_manifest_model`` read one."""
     place = origin_of(secret)
     if place is None or place.tree is None:
         return secret
@@ -53,7 +53,7 @@ def _read_again(secret: Secret) -> Any:
 
 
 def _with_values(obj: Secret, read: Secret) -> Any:
-    """A key that a program fills in at run time has no value in the manifest, and stays blank."""
+    # A key that a program fills in at run time has no value in the manifest, and stays blank.
     private = {
         name: value
         for name, value in read.metadata.annotations.items()

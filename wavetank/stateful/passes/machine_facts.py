@@ -33,7 +33,7 @@ class MachineFacts:
     - ``places``: the file and line of each rule and invariant.
     - ``declared_claims``: the names of the user's ``@always`` functions and their like.
     - ``own_targets``: the coverage targets that the user has declared.
-    - ``rule_options``: those of the user's rules, other than initializers.
+    - ``rule_options``: the options of the user's rules, other than initializers.
     - ``function``: the name of its one rule, if the class stands for a test function.
     - ``has_assertions``: whether it has rules or a ``teardown``, which may assert something.
     - ``defers_built_ins``: whether it tests an application, and so has no built-in targets.

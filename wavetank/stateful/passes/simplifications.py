@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator
 from enum import Enum
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from wavetank.stateful.execution.execution import Execution
+    from wavetank.stateful.calls.call_history import CallHistory
+    from wavetank.stateful.execution.simulated_time import SimulatedTime
 
 
 class Simplification(Enum):
@@ -20,22 +21,22 @@ class Simplification(Enum):
     INSTANT_CALLS = "assumed: a call takes no time unless it waits"
 
 
-def simplifications_in(execution: Execution[Any]) -> Iterator[Simplification]:
-    """Yield those that concern a run."""
-    logs = [log for _, log in execution.calls.procedures]
+def simplifications_in(calls: CallHistory, time: SimulatedTime) -> Iterator[Simplification]:
+    """Yield the simplifications that concern a run."""
+    logs = [log for _, log in calls.procedures]
     has_clients = any(each.clients and each.clients.count for each in logs)
     if any(each.has_threads for each in logs):
         yield Simplification.PLAIN_VARIABLES
     if any(each.has_threads and each.state_after_function is not None for each in logs):
         yield Simplification.QUIET_THREADS
-    if execution.calls.has_untried_silence:
+    if calls.has_untried_silence:
         yield Simplification.SILENT_WATCHES
     if has_clients:
         yield Simplification.ONE_CLOCK
-    if has_clients or execution.time.requests:
+    if has_clients or time.requests:
         yield Simplification.INSTANT_CALLS
 
 
 def describe_simplifications(found: Collection[Simplification]) -> list[str]:
-    """Return their lines, in a fixed order."""
+    """Return the line of each simplification that was found, in a fixed order."""
     return [each.value for each in Simplification if each in found]

@@ -4,16 +4,14 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Iterator
-from typing import Any
 
-from wavetank.stateful.execution.execution import Execution
+from wavetank.stateful.calls.call_history import CallHistory
 from wavetank.stateful.pass_warnings import Undecided
 
 
-def describe_unsearched_races(execution: Execution[Any]) -> Iterator[Undecided]:
+def describe_unsearched_races(machine: type, calls: CallHistory) -> Iterator[Undecided]:
     """Yield a cause for each procedure whose tasks have raced, and that no test searches."""
-    machine = type(execution.machine)
-    for name, log in execution.calls.procedures:
+    for name, log in calls.procedures:
         if log.clients is None or not log.clients.has_race:
             continue
         owner = next((each for each in machine.__mro__ if name in vars(each)), machine)
@@ -26,7 +24,7 @@ def describe_unsearched_races(execution: Execution[Any]) -> Iterator[Undecided]:
 
 
 def _has_test_case(machine: type, module_of_test: str) -> bool:
-    """Return whether a module has one for the class or a subclass, even if it is not selected."""
+    """Return whether a module has a ``TestCase`` of the class or a subclass, selected or not."""
     for name in {module_of_test, machine.__module__}:
         members = getattr(sys.modules.get(name), "__dict__", {}).values()
         cases = (each for each in members if issubclass(type(each), type))

@@ -8,13 +8,11 @@ from typing import Any
 
 from attrs import define, field
 
-from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.feasibility.z3_checks import Z3Check, collect_questions
 from wavetank.stateful.calls.call_outcomes import KubectlCallStats
 from wavetank.stateful.claims.request_claims import is_request_claim, services_of_claims
 from wavetank.stateful.claims.subjects import Selection
 from wavetank.stateful.execution.execution import Execution
-from wavetank.stateful.execution.scripts import RuleInvocation
 from wavetank.stateful.options.filters import QueryMatches, add_matches, collect_matches
 from wavetank.stateful.passes.machine_facts import MachineFacts
 from wavetank.stateful.passes.simplifications import Simplification, simplifications_in
@@ -35,7 +33,7 @@ class UserCodeCounts:
     - ``queries``: whether each query ever returned an object.
     - ``placement_questions``: z3's part in each distinct question about placement.
     - ``accepted``: each acceptance that could apply with "", and with what it has matched.
-    - ``simplifications``: those that concern its threads, clients and requests.
+    - ``simplifications``: what is not simulated about the test's threads, clients and requests.
     """
 
     calls: dict[str, int]
@@ -57,11 +55,12 @@ class UserCodeCounts:
 
     def add_instance(self, execution: Execution[Any]) -> None:
         """Add the run of one instance."""
-        for span in execution.script.spans:
-            if isinstance(span.entry, RuleInvocation) and span.entry.rule in self.calls:
-                self.calls[span.entry.rule] += 1
+        for call in execution.script.calls:
+            if call.rule in self.calls:
+                self.calls[call.rule] += 1
         self.evaluated |= execution.own_invariants.evaluated
-        if execution.case.sequence is not None and execution.case.sequence.is_undisturbed:
+        sequence = execution.case.sequence
+        if sequence is not None and sequence.is_undisturbed:
             self.sequences += 1
         self.requests.add(execution.kubectl.stats)
         self.timeouts += execution.calls.failed_waits
@@ -69,7 +68,7 @@ class UserCodeCounts:
         collect_matches(self.queries)
         collect_questions(self.placement_questions)
         self.accepted.update(acceptances_of(execution))
-        self.simplifications.update(simplifications_in(execution))
+        self.simplifications.update(simplifications_in(execution.calls, execution.time))
 
     def add_sampled(self, rule: str) -> None:
         """Record that timelines try only some of a rule's arguments."""
@@ -99,13 +98,13 @@ class UserCodeCounts:
 
 
 def acceptances_of(execution: Execution[Any]) -> Iterator[tuple[str, str]]:
-    """Yield what one run adds to ``UserCodeCounts.accepted``."""
+    """Yield each acceptance that could apply to a run with "", and then with what it matched."""
     selections = execution.test.subjects.selections
     if (outages := execution.watchers.outages) is None or not outages.accepted.entries:
         return
     functions = (each.function for each in execution.own_invariants.invariants)
     claims = list(filter(is_request_claim, functions))
-    services = services_of_claims(claims, control_plane_of(execution.setup.start.state))
+    services = services_of_claims(claims, execution.setup.start_plane)
     for claim in claims:
         if (selection := selections.get(claim.__name__)) is not None:
             services.update(selection.checked)

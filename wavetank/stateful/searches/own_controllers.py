@@ -46,7 +46,7 @@ from wavetank.stateful.context.case_failures import CaseFailure, SearchFailure
 from wavetank.stateful.context.current_test import running
 from wavetank.stateful.execution.direct_calls import simplest_initializers
 from wavetank.stateful.execution.script_replay import new_replay_machine, run_script_on_new_machine
-from wavetank.stateful.execution.scripts import MachineFailure, MachineScript, RuleInvocation
+from wavetank.stateful.execution.scripts import MachineFailure, MachineScript, ScriptEntries
 from wavetank.stateful.options.machine_setup import OtherCluster
 from wavetank.stateful.options.other_configs import hunt_steps_of
 from wavetank.stateful.passes.run_counts import RunCounts
@@ -166,7 +166,7 @@ class ControllerSearch:
     def _failure_of_any_claim(
         self, run: Run[Any], applicable: dict[int, OtherCluster]
     ) -> MachineFailure | None:
-        """A claim that fails only from a cold start no longer applies to the run's cluster."""
+        # A claim that fails only from a cold start no longer applies to the run's cluster.
         cluster = applicable[id(run.config)]
         while failure := self._failure_of_claim(run, cluster):
             if not self._sees_steps_before_start(failure.name, run.config):
@@ -259,10 +259,7 @@ class ControllerSearch:
     def _play(
         self, cluster: OtherCluster, actions: Sequence[Action], *, plays_out: bool = False
     ) -> MachineFailure | None:
-        entries: tuple[Action | RuleInvocation, ...] = (
-            *simplest_initializers(self._machine),
-            *actions,
-        )
+        entries: ScriptEntries = (*simplest_initializers(self._machine), *actions)
         script = MachineScript(entries, True, cluster, self._machine._wavetank.script.fair_time)
         try:
             instance = new_replay_machine(self._machine, script)
@@ -273,7 +270,7 @@ class ControllerSearch:
         return run_script_on_new_machine(instance, script, plays_out=plays_out)[0]
 
     def add_to_summary(self) -> None:
-        """Count its runs in the test's totals, and say what it has checked."""
+        """Count the search's runs in the test's totals, and say what it has checked."""
         if not self._counts.has_walked:
             return
         totals = self._test.totals

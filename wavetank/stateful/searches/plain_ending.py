@@ -11,7 +11,6 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.invariant import is_user_declared
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
 from wavetank.stateful.calls.failure_kinds import is_test_failure
@@ -41,7 +40,7 @@ class LateFailure:
 
 
 def decide_claims(execution: Execution[Any], *, explains: bool) -> LateFailure | None:
-    """Return the first failure. With ``explains``, it has only the assumptions that it needs."""
+    """Return the first failure of a claim. With ``explains``, drop its needless assumptions."""
     if execution.journal is None or execution.has_failed_check or not _has_open_checks(execution):
         return None
     ending = _play_on_from_last_step(execution.journal)
@@ -58,7 +57,7 @@ def decide_claims(execution: Execution[Any], *, explains: bool) -> LateFailure |
 def _has_open_checks(execution: Execution[Any]) -> bool:
     run = execution.run
     return bool(
-        execution.own_invariants.invariants
+        execution.has_own_invariants
         or any(map(is_user_declared, run.checker.invariants))
         or run.checker.last_deadline(run.readings) > execution.plane.clock
     )
@@ -82,7 +81,7 @@ def _play_on_from_last_step(journal: Journal) -> Ending | LateFailure:
 def _play_on(ending: Ending) -> LateFailure | None:
     if (fork := ending.fork) is None:
         return None
-    seconds = fork.plane.clock - control_plane_of(fork.setup.start.state).clock
+    seconds = fork.plane.clock - fork.setup.start_plane.clock
     if (error := _error_of(fork.time.play_out)) is None:
         return None
     line = f"the test ends at {seconds} s, and the cluster then plays on with its faults in place"
@@ -94,12 +93,13 @@ def _repeat_under(
 ) -> LateFailure | None:
     if assumptions == LUCKIEST:
         return None
-    space = execution.setup.assumptions
+    setup = execution.setup
+    space = setup.assumptions
     assert space is not None
     second = new_execution(execution, with_times(execution.run.config, space, assumptions))
 
     def repeat() -> None:
-        began = control_plane_of(execution.setup.start.state).clock
+        began = setup.start_plane.clock
         repeat_entries(second, ending.entries, began, settling_seconds(assumptions))
         if ending.fork is not None:
             second.time.play_out()
@@ -113,7 +113,7 @@ def _repeat_under(
 
 
 def _fewest(assumptions: Assumptions, execution: Execution[Any], ending: Ending) -> Assumptions:
-    """Return those of the assumptions that a failure needs."""
+    """Return only the assumptions that a failure needs."""
     for fewer in without_each(assumptions):
         if _repeat_under(fewer, execution, ending):
             return _fewest(fewer, execution, ending)

@@ -126,7 +126,7 @@ def _has_draws(test: MachineTest) -> bool:
     own = test.definitions
     if not own.has_procedure or test.options.built_in_rules or test.setup().generates is not None:
         return True
-    has_order = len(own.rules.keys() - own.initializers) > 1 or len(own.initializers) > 1
+    has_order = len(own.rule_options) > 1 or len(own.initializers) > 1
     has_arguments = any(each.arguments for each in own.rules.values())
     space = test.setup().assumptions if varies_assumptions(test) else None
     return has_order or has_arguments or (space is not None and bool(space.drawable()))
@@ -138,7 +138,7 @@ def _other_seed(test: MachineTest, wanted: settings) -> Hashable:
 
 
 def _end_random_runs(test: MachineTest, wanted: settings) -> Played[SearchFailure]:
-    """What has taken effect is decided without the runs that depend on the test's seed."""
+    # What has taken effect is decided without the runs that depend on the test's seed.
     fixed = test.for_fixed_runs() if test.may_generate(wanted) and test.has_fixed_runs else None
     test.count_random_runs()
     test.totals.add_slice_lines(test.random_runs.describe())
@@ -166,7 +166,7 @@ def _fixed_batches(wanted: settings, default_steps: int) -> Iterator[settings]:
 
 
 def _planned_runs(test: MachineTest, wanted: settings) -> int:
-    """There are fewer in a large cluster, and by default once timelines have covered the claims."""
+    """Return the number of runs: fewer in a large cluster, and by default after the timelines."""
     plan = test.random_runs
     is_default = wanted.max_examples == test.options.default_examples
     share = plan.share_of_default(wanted.max_examples) if is_default else 1
@@ -176,7 +176,6 @@ def _planned_runs(test: MachineTest, wanted: settings) -> int:
 
 
 def _run_on_slice(test: MachineTest, wanted: settings, seed: Hashable) -> SearchFailure | None:
-    """Run on the slice that has passed, if there is one."""
     plan = test.random_runs
 
     def run(beyond_slice: ClaimReads | None) -> SearchFailure | None:
@@ -213,7 +212,7 @@ def _failure_in_blob(test: MachineTest, wanted: settings) -> SearchFailure | Non
 def _run_with_sequences(
     test: MachineTest, wanted: settings, seed: Hashable
 ) -> SearchFailure | None:
-    """Begin with the sequences of the user's rules."""
+    """Make the random runs, of which the first are sequences of the user's rules."""
     runs = wanted.max_examples
     sequences = runs // RUNS_PER_SEQUENCE if has_sequences(test.machine) else 0
     if sequences:

@@ -15,7 +15,6 @@ from wavetank.core.settings.model_checks import check_model_given
 from wavetank.engine.client import ETCD_SCALE, PassedElsewhere, Play, SearchBudget
 from wavetank.engine.slices import Scope
 from wavetank.engine.turns import Engine
-from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.search.assumptions.assumptions import DURATIONS, PLACEMENT, Assumptions
 from wavetank.search.climb.nearness import Measure
 from wavetank.search.reduction.controller_slice import fits_controller_slice
@@ -60,7 +59,7 @@ def varies_assumptions(test: MachineTest) -> bool:
 
 def _measures_of(own: MachineDefinitions, setup: MachineSetup, uses: Uses) -> tuple[Measure, ...]:
     """Return what shows that a run is near a failure. Pods do so only if they matter."""
-    cluster = control_plane_of(setup.start.state).config
+    cluster = setup.start_plane.config
     if Relevance(own, cluster, uses).has_pods:
         return tuple(Measure)
     return (Measure.DEADLINE,) if Use.DEADLINE in own.claimed_under(uses) else ()
@@ -73,7 +72,7 @@ def _reads_only_etcd(
 
     What the rules do is watched as they run. A ``config`` can tie Raft to the number of writes.
     """
-    plane = control_plane_of(setup.start.state)
+    plane = setup.start_plane
     if plane.etcd is None or setup.assumptions is None or options.config is not None:
         return False
     return (
@@ -102,8 +101,8 @@ def _tests_only_controllers(
 
 def _budget_of(machine: ModelMachine[Any], wanted: settings) -> SearchBudget:
     """Return the limits of the search, which grow with the settings of the random runs."""
-    options = machine._wavetank.options
     test = machine._wavetank_test
+    options = test.options
     setup = machine._wavetank.setup
     own = test.definitions
     scale = 1 if machine._wavetank.plane.etcd is None else ETCD_SCALE

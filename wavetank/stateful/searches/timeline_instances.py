@@ -18,9 +18,7 @@ from wavetank.search.timelines.explored import ExploredStates
 from wavetank.search.timelines.target import TimelineTarget
 from wavetank.search.timelines.visits import Visit, VisitPlayer
 from wavetank.stateful.calls.failure_kinds import InvalidScript, is_test_failure
-from wavetank.stateful.execution.availability import (
-    WorstAvailability,
-)
+from wavetank.stateful.execution.availability import WorstAvailability
 from wavetank.stateful.execution.run_failures import end_timeline
 from wavetank.stateful.execution.script_replay import new_replay_machine
 from wavetank.stateful.execution.scripts import MachineFailure, MachineScript

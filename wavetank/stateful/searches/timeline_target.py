@@ -22,10 +22,7 @@ from wavetank.model.interface import Action
 from wavetank.model.semantic_types import ObjectKey
 from wavetank.search.timelines.disturbances import disturbance_rules
 from wavetank.search.timelines.inside_rules import CallPlaces
-from wavetank.search.timelines.search import (
-    MAX_CALLS_PER_RULE,
-    MAX_INITIALIZER_COMBINATIONS,
-)
+from wavetank.search.timelines.search import MAX_CALLS_PER_RULE, MAX_INITIALIZER_COMBINATIONS
 from wavetank.search.timelines.target import ArgumentIndexes, TimelineTarget, has_liveness_claims
 from wavetank.search.timelines.timeline import RuleChoice
 from wavetank.stateful.calls.failure_kinds import InvalidScript
@@ -43,6 +40,8 @@ from wavetank.stateful.execution.run_arguments import Argument, data_argument
 from wavetank.stateful.execution.scripts import RuleInvocation
 from wavetank.stateful.hypothesis_api.strategy_values import MAX_EXAMPLES, example_records
 from wavetank.stateful.options.assumptions import searches_model_too
+from wavetank.stateful.options.definitions import MachineDefinitions
+from wavetank.stateful.options.machine_options import MachineOptions
 from wavetank.stateful.passes.statistics import totals_of_run
 from wavetank.stateful.user_code.machine_attributes import users_attributes
 from wavetank.stateful.user_code.snapshots import copy_containers, is_same_snapshot
@@ -85,23 +84,24 @@ class _ArgumentPicker:
         return list(interleave(map(vary, range(len(self._picks), len(self._widths)))))
 
 
-def judges_every_end(execution: Execution[Any]) -> bool:
+def judges_every_end(run: Run[Any], own: MachineDefinitions, options: MachineOptions) -> bool:
     """Return whether each timeline has a recovery phase, which then tests the user's code."""
-    has_checks = has_liveness_claims(execution.run.checker) or execution.definitions.has_teardown
-    return has_checks or execution.options.defect is not None
+    has_checks = has_liveness_claims(run.checker) or own.has_teardown
+    return has_checks or options.defect is not None
 
 
 def checks_only_procedures(execution: Execution[Any]) -> bool:
     """Return whether the user's rules are procedures, and nothing else of the user's can fail."""
     own = execution.definitions
     setup = execution.setup
-    names = own.rules.keys() - own.initializers
-    if not names or not all(own.rule_options[name].is_procedure for name in names):
+    if not own.rule_options or not all(each.is_procedure for each in own.rule_options.values()):
         return False
     if setup.claims is None or setup.claims.invariants:  # None: the built-in ones are the test
         return False
     has_claims = (own.invariants and not own.is_function) or any(instance_claims(execution.machine))
-    return not (has_claims or searches_model_too(setup) or judges_every_end(execution))
+    if has_claims or searches_model_too(setup):
+        return False
+    return not judges_every_end(execution.run, own, execution.options)
 
 
 class MachineTimelineTarget(TimelineTarget):
@@ -115,13 +115,18 @@ class MachineTimelineTarget(TimelineTarget):
         self._execution = execution = machine._wavetank
         self._definitions = execution.definitions
         self._arguments = execution.arguments
+        self._setup = execution.setup
+        self._script = execution.script
+        self._calls = execution.calls
+        self._time = execution.time
+        self._own_invariants = execution.own_invariants
         self._last_choice: RuleChoice | None = None
         self._spans_before_last_call = 0
         self.skipped_actions = 0
-        self._claims = execution.setup.claims
-        is_function = execution.definitions.is_function  # its one call is the whole run
-        self.rules = () if is_function else disturbance_rules(execution.setup.start)
-        self.schedule = execution.time.schedule
+        self._claims = self._setup.claims
+        is_function = self._definitions.is_function  # its one call is the whole run
+        self.rules = () if is_function else disturbance_rules(self._setup.start)
+        self.schedule = self._time.schedule
         execution.share_steps(known)
         self.checks_only_calls = checks_only_procedures(execution)
 
@@ -131,20 +136,16 @@ class MachineTimelineTarget(TimelineTarget):
 
     @property
     def library_work(self) -> int:
-        return sum(
-            span.log.library_work for span in self._execution.script.spans if span.log is not None
-        )
+        return sum(log.library_work for log in self._script.logs)
 
     def shown_in_calls(self) -> frozenset[Hashable]:
-        logs = (span.log for span in self._execution.script.spans if span.log is not None)
-        return frozenset().union(*map(shown_calls, logs))
+        return frozenset().union(*map(shown_calls, self._script.logs))
 
     def plan_order(self, order: StepOrder) -> None:
-        self._execution.time.plan_order(order)
+        self._time.plan_order(order)
 
     def is_decided(self) -> bool:
-        names = self._definitions.rules.keys() - self._definitions.initializers
-        return self.checks_only_calls and names <= set(self._execution.calls.rules)
+        return self.checks_only_calls and self._definitions.rule_options.keys() <= self._calls.rules
 
     def take(self, action: Action) -> None:
         self._execution.advance(action, as_is=True)
@@ -178,9 +179,9 @@ class MachineTimelineTarget(TimelineTarget):
         picker = _ArgumentPicker(choice.picks)
         before = self._snapshot()
         self._last_choice = choice
-        self._spans_before_last_call = len(self._execution.script.spans)
+        self._spans_before_last_call = len(self._script.spans)
         try:
-            with self._execution.calls.last_watched_call():
+            with self._calls.last_watched_call():
                 self._call(choice.rule, picker, choice.inside)
             self.is_abandoned = is_same_snapshot(before, self._snapshot())
         except UnsatisfiedAssumption, InvalidScript:
@@ -198,11 +199,11 @@ class MachineTimelineTarget(TimelineTarget):
         return [] if log is None else singles_after_function(self._execution, options, log)
 
     def watch_next_call(self, on_last_injection: Callable[[], None]) -> None:
-        self._execution.calls.watch(on_last_injection)
+        self._calls.watch(on_last_injection)
 
     def _log_of_last_call(self) -> RuleLog | None:
-        # It has no span if an argument had no value. The steps of invariants add further ones.
-        spans = self._execution.script.spans[self._spans_before_last_call :]
+        # The call has no span if an argument had no value. The steps of invariants add others.
+        spans = self._script.spans[self._spans_before_last_call :]
         return spans[0].log if spans else None
 
     def places_of_last_call(self) -> CallPlaces | None:
@@ -231,7 +232,7 @@ class MachineTimelineTarget(TimelineTarget):
         )
 
     def select(self, actions: list[Action]) -> list[Action]:
-        select = self._execution.setup.select
+        select = self._setup.select
         return actions if select is None else select(actions)
 
     def claimed_services(self) -> set[ObjectKey]:
@@ -261,14 +262,14 @@ class MachineTimelineTarget(TimelineTarget):
         return bool(self._definitions.rules) or any(row.allowed(state) for row in rows)
 
     def waits_until(self) -> int:
-        return max(super().waits_until(), self._execution.own_invariants.last_deadline())
+        return max(super().waits_until(), self._own_invariants.last_deadline())
 
     def open_deadlines(self) -> dict[str, int]:
-        return super().open_deadlines() | self._execution.own_invariants.open_deadlines()
+        return super().open_deadlines() | self._own_invariants.open_deadlines()
 
     def finish(self, is_single: bool) -> None:
         # A check of the end must see the same recovery as when its script is replayed.
-        checks_the_end = judges_every_end(self._execution)
+        checks_the_end = judges_every_end(self.run, self._definitions, self._execution.options)
         if checks_the_end or is_single:
             with suppress(UnsatisfiedAssumption):  # longer timelines may satisfy it
                 end_run(self._execution, has_played_out=not checks_the_end)

@@ -110,5 +110,6 @@ def _describe_unjudged(execution: Execution[Any], coverage: TimelineCoverage) ->
     is_complete = any(coverage.played[each] and not coverage.left[each] for each in stages)
     setup = execution.setup
     has_liveness = searches_model_too(setup) or setup.start.checker.of_kind(Kind.EVENTUALLY)
-    if is_complete and has_liveness and not judges_every_end(execution):
+    is_judged = judges_every_end(execution.run, execution.definitions, execution.options)
+    if is_complete and has_liveness and not is_judged:
         yield "not tried: the built-in liveness invariants after pairs and other timings"

@@ -57,7 +57,7 @@ USERS_SHARE = 0.25
 """The share of the steps for the user's invariants, if the built-in ones have their own walk."""
 
 BUILT_IN_WALK_SHARE = 8
-"""The engine's share for that walk, whose runs are the cheapest."""
+"""The engine's share for the built-in invariants' walk, whose runs are the cheapest."""
 
 _TITLE = "random walk"
 
@@ -89,7 +89,7 @@ def built_in_walk_searches(test: MachineTest, wanted: settings) -> list[Search[S
 
 
 def repeat_built_in_walk(test: MachineTest, case: Any) -> SearchFailure | None:
-    """Play one run of that walk."""
+    """Play one stored run of the walk for the built-in invariants."""
     if not _has_built_in_walk(test):
         return None
     start = Run(test.setup().start.model, _config_of(test, case), _built_in_checker(test))
@@ -120,7 +120,7 @@ def walk_searches(test: MachineTest, wanted: settings) -> list[Search[SearchFail
 
 
 def repeat_walk(test: MachineTest, case: Any) -> SearchFailure | None:
-    """Play one run of that walk."""
+    """Play one stored run of the walk for all invariants."""
     if not _has_walks(test):
         return None
     instances = _Instances(test.new_template())

@@ -11,7 +11,6 @@ from wavetank.stateful.calls.failure_moments import moment_of
 from wavetank.stateful.calls.rule_log import RuleLog
 from wavetank.stateful.claims.own_invariants import original_error
 from wavetank.stateful.execution.scripts import MachineFailure
-from wavetank.stateful.traces.races import name_of_client
 from wavetank.stateful.user_code.call_sites import is_wait, method_of
 
 _WATCH_READS = ("watch_events", "poll")
@@ -19,7 +18,7 @@ _WATCH_READS = ("watch_events", "poll")
 
 
 def _client_of(call: CallRecord) -> str:
-    return name_of_client(call) if call.client else ""
+    return call.caller if call.client else ""
 
 
 def affected_clients(log: RuleLog) -> tuple[str, ...]:
@@ -43,7 +42,7 @@ def waiting_calls(log: RuleLog) -> Iterator[WaitingCall]:
 
 
 def _holds_back(mark: CallRecord) -> bool:
-    """Return whether it marks a pause or a switch before a request is sent."""
+    """Return whether a record marks a pause or a switch before a request is sent."""
     return mark.is_interruption and any(
         each.event in (Interruption.PAUSE, Interruption.SWITCH) and each.place.when is When.BEFORE
         for each in mark.injected

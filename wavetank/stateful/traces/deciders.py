@@ -17,7 +17,7 @@ from wavetank.stateful.calls.rule_log import RuleLog
 from wavetank.stateful.user_code.call_sites import STATE_READ, is_users_file, is_wait, method_of
 
 MAX_REMARKS = 3
-"""A cause has only the last ones."""
+"""The most remarks in a cause, which has the last ones."""
 
 MAX_LINE_LENGTH = 240
 
@@ -45,7 +45,7 @@ def _first_decisive_second(log: RuleLog, remarks: Sequence[Remark]) -> float:
 
 
 def _may_decide(remark: Remark, log: RuleLog) -> bool:
-    """What is routine counts only if the failure needs nothing else."""
+    # What is routine counts only if the failure needs nothing else.
     match remark.topic:
         case Topic.LEASE_WITH_KEYS | Topic.FAILED_POD | Topic.CRASH:
             return True
@@ -105,7 +105,7 @@ def _describe_block(expiry: Remark, log: RuleLog) -> str:
 
 
 def _have_same_thread(sleep: CallRecord, request: CallRecord) -> bool:
-    """Of the procedure's own calls, only a library's request has the name of a function."""
+    # Of the procedure's own calls, only a library's request has the name of a function.
     if sleep.client or sleep.is_background or request.is_background:
         return sleep.caller == request.caller
     return not request.client

@@ -34,7 +34,7 @@ def with_length(injection: Injection, seconds: float) -> Injection:
 
 
 def shorter_lengths(absence: Absence) -> list[float]:
-    """Return those to try. If there are too many, keep the shortest and the longest ones."""
+    """Return the shorter lengths to try. Of too many, keep the shortest and the longest."""
     lengths = absence.shorter_lengths()
     half = MAX_SHORTER_LENGTHS // 2
     return lengths if len(lengths) <= MAX_SHORTER_LENGTHS else lengths[:half] + lengths[-half:]

@@ -31,7 +31,7 @@ def with_differences(trace: Trace, failure: MachineFailure) -> Trace:
 
 
 def _causes_in(failure: MachineFailure) -> list[NamedCause]:
-    """As in a pass, a generated cluster is not checked: it is there to test the model."""
+    # As in a pass, a generated cluster is not checked: it is there to test the model.
     run = failure.run
     cluster = cluster_config(run.config)
     if cluster is None or cluster.real_components:

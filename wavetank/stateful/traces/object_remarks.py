@@ -33,7 +33,7 @@ class _Step(NamedTuple):
 
 
 def remarks_on_objects(run: Run[Any], log: RuleLog) -> list[Remark]:
-    """Return those for one call of a procedure in this run."""
+    """Return the remarks on the objects that one call of a procedure has used in this run."""
     targets = {each.target.partition(" ")[0] for each in log.records}
     if not log.library_work or not any(each.startswith(_RESOURCES) for each in targets):
         return []

@@ -27,9 +27,9 @@ def fixed_faults(failure: MachineFailure) -> Iterator[Action]:
     rules = definitions_of(failure.machine).rule_options  # of those that are no initializers
     for span in failure.spans:
         call = span.entry
-        if isinstance(call, RuleInvocation) and (
-            call.rule not in rules or call.rule == failure.name
-        ):
+        if not isinstance(call, RuleInvocation):
+            continue
+        if call.rule not in rules or call.rule == failure.name:
             injected = [each.event for each in call.inside]
             for action in failure.run.actions[span.start : span.stop]:
                 if is_fault(failure.run.model, action) and action not in injected:

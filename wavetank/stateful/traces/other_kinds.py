@@ -3,8 +3,8 @@
 An edit can change what it takes to hit a bug. After a new sleep, only a pause lets the clients
 overlap as a switch did. After a new wait, a fault must strike inside a rule, and not after it.
 
-These runs are further from the saved one than its other lengths and places are. So only a failure
-of the trace's own check counts, as on other targets.
+These runs are further from the saved one than those of ``other_injections.py``. So only a
+failure of the trace's own check counts, as on other targets.
 """
 
 from __future__ import annotations
@@ -24,12 +24,12 @@ from wavetank.stateful.calls.rule_log import RuleLog
 from wavetank.stateful.execution.script_replay import new_machine_from
 from wavetank.stateful.execution.scripts import MachineScript, RuleInvocation
 from wavetank.stateful.options.definitions import definitions_of
-from wavetank.stateful.traces.call_variants import (
-    CallVariants,
+from wavetank.stateful.traces.varied_calls import (
+    InjectionList,
     InjectionSearch,
-    Plan,
+    ScriptRuns,
     SearchEnded,
-    VariantRuns,
+    VariedCall,
     possible_injections,
 )
 
@@ -47,15 +47,15 @@ def replay_with_other_kinds(
     procedures = [name for name, options in rules.items() if options.is_procedure]
     template = new_machine_from(cls, script)
     template._wavetank.clean_up()
-    runs = VariantRuns(template, trace.invariant)
+    runs = ScriptRuns(template, trace.invariant)
     try:
         for index, call in _calls_of(procedures, script).items():
-            _play_other_interruptions(CallVariants(runs, script, index), call.inside)
+            _play_other_interruptions(VariedCall(runs, script, index), call.inside)
         for fault, rest, origin in _without_each_fault(model_named(trace.model), script):
             for index, call in _calls_of(rules, rest).items():
                 if index != origin:
-                    at_each_place = partial(_injections_of, (fault,))
-                    CallVariants(runs, rest, index).play_between(call.inside, (), at_each_place)
+                    at_each_point = partial(_injections_of, (fault,))
+                    VariedCall(runs, rest, index).play_between(call.inside, (), at_each_point)
     except SearchEnded as ended:
         return ended.result
     return InjectionSearch()
@@ -70,32 +70,35 @@ def _calls_of(rules: Collection[str], script: MachineScript) -> dict[int, RuleIn
     }
 
 
-def _play_other_interruptions(variants: CallVariants, saved: Plan) -> None:
+def _play_other_interruptions(varied: VariedCall, saved: InjectionList) -> None:
     """Replace all interruptions of the clients by a single one, and then each by another kind."""
     kept = tuple(each for each in saved if each.event not in SCHEDULE_EVENTS)
     if kept != saved:
-        variants.play(kept)
+        varied.play(kept)
     gaps = [(kept[:position], kept[position:]) for position in range(len(kept) + 1)]
     for position, injection in enumerate(saved):
         if injection.event in SCHEDULE_EVENTS:
             gaps.append((saved[:position], saved[position + 1 :]))
     for earlier, later in dict.fromkeys(gaps):
         kinds = [each for each in SCHEDULE_EVENTS if _is_new_kind(each, earlier, later, saved)]
-        variants.play_between(earlier, later, partial(_injections_of, kinds))
+        varied.play_between(earlier, later, partial(_injections_of, kinds))
 
 
-def _is_new_kind(kind: Interruption, earlier: Plan, later: Plan, saved: Plan) -> bool:
-    """Return whether a kind fits between two plans, and ``other_injections.py`` has not tried it.
+def _is_new_kind(
+    kind: Interruption, earlier: InjectionList, later: InjectionList, saved: InjectionList
+) -> bool:
+    """Return whether a kind fits between the injections, and is not what was saved there.
 
-    A run has one pause and one cut-off. The log after the ``earlier`` ones lists no second one.
+    ``other_injections.py`` has tried the saved kind. A run has one pause and one cut-off, and the
+    log after the ``earlier`` injections lists no second one.
     """
     if kind in ABSENCE_EVENTS and kind in _events(later):
         return False
     return [*_events(earlier), kind, *_events(later)] != _events(saved)
 
 
-def _events(plan: Plan) -> list[Action | Interruption]:
-    return [each.event for each in plan]
+def _events(injections: InjectionList) -> list[Action | Interruption]:
+    return [each.event for each in injections]
 
 
 def _injections_of(events: Collection[Action | Interruption], log: RuleLog) -> Iterator[Injection]:

@@ -15,10 +15,7 @@ from hypothesis import strategies as st
 from hypothesis.stateful import Bundle
 
 from wavetank.stateful.execution.scripts import RuleInvocation
-from wavetank.stateful.hypothesis_api.strategy_values import (
-    example_records,
-    sampled_from_values,
-)
+from wavetank.stateful.hypothesis_api.strategy_values import example_records, sampled_from_values
 from wavetank.stateful.passes.schedule_summary import ArgumentValues
 
 MAX_COMBINATIONS = 64

@@ -74,7 +74,7 @@ class PlanQueue:
         return bool(self._heaps)
 
     def add(self, plan: Plan) -> None:
-        """Add one. Each further turn halves the rate at which the plans of a group are played."""
+        """Add a plan. Each further turn halves the rate at which its group's plans are played."""
         kind = _Kind.of(plan)
         is_simple = plan.interruptions + len(plan.events) <= 1
         if kind not in self._due:
@@ -88,7 +88,7 @@ class PlanQueue:
         heappush(self._heaps[kind], (self._rounds[group] + plan.penalty, order, plan))
 
     def pop(self) -> Plan:
-        """Remove and return the most promising one. Its next alternative takes its place."""
+        """Remove and return the most promising plan. Its next alternative replaces it."""
         kind = min(self._heaps, key=self._due.__getitem__)
         plan = heappop(self._heaps[kind])[-1]
         if not self._heaps[kind]:
@@ -99,6 +99,6 @@ class PlanQueue:
         return plan
 
     def charge(self, plan: Plan, work: float) -> None:
-        """Record the work that one of its plans has done."""
+        """Record the work that a plan of this queue has done."""
         kind = _Kind.of(plan)
         self._due[kind] += work / kind.share

@@ -13,10 +13,11 @@ from wavetank.core.traces.places import ABSENCE_EVENTS, Interruption
 from wavetank.invariants.checker import Checker
 from wavetank.search.timelines.target import has_liveness_claims, user_invariant_checker
 from wavetank.stateful.calls.rule_log import RuleLog
-from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.execution.script_replay import rerun_script
 from wavetank.stateful.execution.scripts import MachineFailure, MachineScript
 from wavetank.stateful.execution.shared_steps import SharedSteps
+from wavetank.stateful.options.machine_options import MachineOptions
+from wavetank.stateful.options.machine_setup import MachineSetup
 from wavetank.stateful.options.other_configs import has_users_invariants
 from wavetank.stateful.passes.statistics import count_timeline
 from wavetank.stateful.searches.inside_calls.plans import Injections, Plan
@@ -60,11 +61,12 @@ class Player:
 
         def prepare(instance: ModelMachine[Any]) -> None:
             instances.append(instance)
+            execution = instance._wavetank
             if plan.is_rescheduled:
-                self._session_for(instance._wavetank).attach(instance)
-            instance._wavetank.share_steps(self._known)
+                self._session_for(execution.setup, execution.options).attach(instance)
+            execution.share_steps(self._known)
             if lists_places:
-                instance._wavetank.calls.watch()
+                execution.calls.watch()
 
         self._known.make_room()
         script, plays_out = _with_ending(plan)
@@ -75,8 +77,9 @@ class Player:
         count_timeline(instances[0])
 
         execution = instances[0]._wavetank
-        log = next((e.log for e in execution.script.spans if e.entry == script.entries[-1]), None)
-        logs = [each.log for each in execution.script.spans if each.log is not None]
+        played = execution.script
+        log = played.log_of(script.entries[-1])
+        logs = played.logs
         work = RUN_COST + sum(CALL_COST * len(each.records) + each.library_work for each in logs)
         work += steps if execution.time.raft_schedule is None else RAFT_STEP_COST * steps
         cached = self._known.replayed_steps - cached_before
@@ -108,10 +111,10 @@ class Player:
                 return shorter
         return plan
 
-    def _session_for(self, execution: Execution[Any]) -> SharedSteps:
-        checker = execution.setup.start.checker
+    def _session_for(self, setup: MachineSetup, options: MachineOptions) -> SharedSteps:
+        checker = setup.start.checker
         if id(checker) not in self._sessions:
-            session = SharedSteps(_claims_of(execution) or checker, self._known)
+            session = SharedSteps(_claims_of(checker, options) or checker, self._known)
             self._sessions[id(checker)] = checker, session
         return self._sessions[id(checker)][1]
 
@@ -122,17 +125,16 @@ def replay(plan: Plan) -> MachineFailure | None:
     return rerun_script(plan.call.machine, script, plays_out=plays_out)
 
 
-def omits_built_ins(execution: Execution[Any]) -> bool:
+def omits_built_ins(setup: MachineSetup, options: MachineOptions) -> bool:
     """Return whether a machine's schedules lack built-in invariants that its other runs check."""
-    return _claims_of(execution) is not None and not execution.setup.defers_built_ins
+    return _claims_of(setup.start.checker, options) is not None and not setup.defers_built_ins
 
 
-def _claims_of(execution: Execution[Any]) -> Checker[Any] | None:
-    """Schedules skip the built-in invariants unless those are the test, which halves their time."""
-    options = execution.options
+def _claims_of(checker: Checker[Any], options: MachineOptions) -> Checker[Any] | None:
+    """Return the checker of the user's invariants, or None if the built-in ones are the test."""
+    # Skipping the built-in invariants halves the time of a schedule.
     checks_model = check_model_given(options.check_model)
     is_about_model = bool(options.defect or checks_model or options.only_invariants)
-    checker = execution.setup.start.checker
     return user_invariant_checker(checker, True, checks_the_model=is_about_model)
 
 

@@ -11,7 +11,8 @@ from typing import TYPE_CHECKING, Any
 from wavetank.core.secrets.secret_texts import hide_in_message
 from wavetank.stateful.execution.determinism import CallNotRepeated
 from wavetank.stateful.execution.last_call import why_last_call_is_not_made
-from wavetank.stateful.execution.scripts import MachineScript, RuleInvocation
+from wavetank.stateful.execution.scripts import MachineScript
+from wavetank.stateful.searches.inside_calls.plans import last_call_of
 
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine
@@ -19,8 +20,7 @@ if TYPE_CHECKING:
 
 def require_repeated_call(machine: ModelMachine[Any], script: MachineScript, search: str) -> None:
     """Raise ``CallNotRepeated`` unless a new instance makes the last call of a run's steps."""
-    call = script.entries[-1]
-    assert isinstance(call, RuleInvocation)
+    call = last_call_of(script)
     if reason := why_last_call_is_not_made(machine, script):
         problem = (
             f"{type(machine).__name__} is undecided: the search of {search} cannot repeat a call "

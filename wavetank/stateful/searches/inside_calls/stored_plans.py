@@ -26,7 +26,7 @@ from wavetank.stateful.traces.rule_arguments import (
 
 
 def case_of(plan: Plan) -> Any:
-    """Return the data, or None if an argument has no literal."""
+    """Return a plan as JSON data, or None if an argument has no literal."""
     machine = plan.call.machine
     model = machine._wavetank.model
     script = plan.as_script()

@@ -25,22 +25,22 @@ from wavetank.stateful.traces.interruptions import (
 if TYPE_CHECKING:
     from wavetank.stateful.base import ModelMachine
 
-type Plan = tuple[Injection, ...]
+type InjectionList = tuple[Injection, ...]
 
 MAX_RUNS = 2000
-"""Most runs in one search of variants. A replay that needs more is undecided."""
+"""The most runs in one search for other injections. A replay that needs more is undecided."""
 
 
 @frozen
 class InjectionSearch:
-    """The first ``failure`` of a varied script, or else why its pass shows no repair, if so.
+    """The first ``failure`` with other injections, or else why a pass may not prove a repair.
 
-    - ``lost_place``: a description of a saved place that its rule no longer has.
+    - ``lost_point``: a description of a saved injection point that its rule no longer has.
     - ``untried``: a description of the limit that has ended the search.
     """
 
     failure: MachineFailure | None = None
-    lost_place: str = ""
+    lost_point: str = ""
     untried: str = ""
 
 
@@ -51,7 +51,7 @@ class SearchEnded(Exception):
         self.result = result
 
 
-class VariantRuns:
+class ScriptRuns:
     """Plays scripts out on new instances like ``machine``. ``count`` is the number of those runs.
 
     With a ``check``, only a failure of that invariant or rule ends the search.
@@ -76,78 +76,82 @@ class VariantRuns:
         return instances[0]
 
 
-class CallVariants:
-    """Plays a script with other plans for the call at ``index``, each plan once."""
+class VariedCall:
+    """Plays a script with other injections in the call at ``index``, each list of them once."""
 
-    def __init__(self, runs: VariantRuns, script: MachineScript, index: int) -> None:
+    def __init__(self, runs: ScriptRuns, script: MachineScript, index: int) -> None:
         self._runs = runs
         self._script = script
         self._index = index
-        self._absences: dict[Plan, list[Absence]] = {}
-        self._unnoticed: dict[Plan, Plan] = {}
-        """The plans whose client has not noticed the end of its cut-off, by the rest of them."""
-        self._listed: tuple[Plan, RuleLog | None] | None = None
+        self._absences: dict[InjectionList, list[Absence]] = {}
+        self._unnoticed: dict[InjectionList, InjectionList] = {}
+        """The lists with a cut-off whose end went unnoticed, by the list without its length."""
+        self._listed: tuple[InjectionList, RuleLog | None] | None = None
 
-    def note_played(self, plan: Plan, machine: ModelMachine[Any]) -> None:
-        """Record the pauses and the cut-off of a plan that a machine has played."""
-        call = self._script.with_injections(self._index, plan).entries[self._index]
-        log = next(
-            (each.log for each in machine._wavetank.script.spans if each.entry == call), None
-        )
-        self._absences[plan] = log.clients.absences if log and log.clients else []
-        cut_offs = [each for each in self._absences[plan] if each.event is Interruption.CUT_OFF]
+    def note_played(self, injections: InjectionList, machine: ModelMachine[Any]) -> None:
+        """Record the pauses and the cut-off in a machine's run with these injections."""
+        call = self._script.with_injections(self._index, injections).entries[self._index]
+        log = machine._wavetank.script.log_of(call)
+        absences = self._absences[injections] = log.clients.absences if log and log.clients else []
+        cut_offs = [each for each in absences if each.event is Interruption.CUT_OFF]
         if cut_offs and not cut_offs[0].is_end_noticed:
-            self._unnoticed[_without_cut_off_length(plan)] = plan
+            self._unnoticed[_without_cut_off_length(injections)] = injections
 
-    def play(self, plan: Plan) -> list[Absence]:
-        """Play a plan out, unless its run is known. Return the absences of the call's clients.
+    def play(self, injections: InjectionList) -> list[Absence]:
+        """Play the script out, unless its run is known. Return the absences of the call's clients.
 
         A cut-off whose end its client has not noticed stands for the longer ones. It does not stand
         for a shorter one, which also leaves the procedure less of its ``within``.
         """
-        if plan in self._absences:
-            return self._absences[plan]
-        similar = self._unnoticed.get(_without_cut_off_length(plan))
-        if similar is not None and _cut_off_length(similar) <= _cut_off_length(plan):
+        if injections in self._absences:
+            return self._absences[injections]
+        similar = self._unnoticed.get(_without_cut_off_length(injections))
+        if similar is not None and _cut_off_length(similar) <= _cut_off_length(injections):
             return self._absences[similar]
-        self.note_played(plan, self._runs.play(self._script.with_injections(self._index, plan)))
-        return self._absences[plan]
+        script = self._script.with_injections(self._index, injections)
+        self.note_played(injections, self._runs.play(script))
+        return self._absences[injections]
 
     def play_between(
-        self, earlier: Plan, later: Plan, choose: Callable[[RuleLog], Iterable[Injection]]
+        self,
+        earlier: InjectionList,
+        later: InjectionList,
+        choose: Callable[[RuleLog], Iterable[Injection]],
     ) -> None:
         """Play each injection that ``choose`` takes from the log after the ``earlier`` ones.
 
-        Pauses and cut-offs get their lengths, unless the place only repeats a line of a loop.
-        Such places come last, so that a long loop does not use up the limit before other lines.
+        Pauses and cut-offs get their lengths, unless the point only repeats a line of a loop.
+        Such points come last, so that a long loop does not use up the limit before other lines.
         """
         log = self.log_after(earlier)
         if log is None:
             return
-        repeats = _repeated_places(log.clients)
+        repeats = _repeated_points(log.clients)
         ordered = sorted(choose(log), key=lambda each: each.place.without_numbers() in repeats)
         for injection in ordered:
-            plan = (*earlier, injection, *later)
+            injections = (*earlier, injection, *later)
             if injection.place.without_numbers() in repeats:
-                self.play(plan)
+                self.play(injections)
             elif injection.event in ABSENCE_EVENTS:
-                self.play_lengths(plan, (injection.event,))
+                self.play_lengths(injections, (injection.event,))
             else:
-                self.play_lengths(plan, ABSENCE_EVENTS)
+                self.play_lengths(injections, ABSENCE_EVENTS)
 
-    def play_lengths(self, plan: Plan, events: Collection[Interruption], first: int = 0) -> None:
+    def play_lengths(
+        self, injections: InjectionList, events: Collection[Interruption], first: int = 0
+    ) -> None:
         """Play each combination of lengths of these events, from the position ``first`` on."""
-        if first == len(plan):
-            self.play(plan)
+        if first == len(injections):
+            self.play(injections)
             return
-        earlier = plan[:first]
-        later = plan[first + 1 :]
-        self.play_lengths(plan, events, first + 1)
-        if plan[first].event in events:
-            for other in self._present_lengths(earlier, plan[first]):
+        earlier = injections[:first]
+        later = injections[first + 1 :]
+        self.play_lengths(injections, events, first + 1)
+        if injections[first].event in events:
+            for other in self._present_lengths(earlier, injections[first]):
                 self.play_lengths((*earlier, other, *later), events, first + 1)
 
-    def _present_lengths(self, earlier: Plan, saved: Injection) -> Iterator[Injection]:
+    def _present_lengths(self, earlier: InjectionList, saved: Injection) -> Iterator[Injection]:
         """Yield the injection with each length that the search tries after the earlier ones."""
         log = self.log_after(earlier)
         if log is None:
@@ -157,8 +161,8 @@ class CallVariants:
             if each.event is saved.event and each.place.without_numbers() == place:
                 yield from self._with_shorter_lengths(earlier, each)
 
-    def _with_shorter_lengths(self, earlier: Plan, full: Injection) -> Iterator[Injection]:
-        """A second pause has the end of the first."""
+    def _with_shorter_lengths(self, earlier: InjectionList, full: Injection) -> Iterator[Injection]:
+        """Yield an injection, and then its shorter forms. A second pause ends with the first."""
         yield full
         if full.event not in ABSENCE_EVENTS or any(each.event is full.event for each in earlier):
             return
@@ -168,8 +172,8 @@ class CallVariants:
                 if (quick := with_quick_failures(full, absence)) is not None:
                     yield from self._with_shorter_lengths(earlier, quick)
 
-    def log_after(self, earlier: Plan) -> RuleLog | None:
-        """Return the log of the call with these injections, which lists the places after them."""
+    def log_after(self, earlier: InjectionList) -> RuleLog | None:
+        """Return the call's log with these injections, which lists the later injection points."""
         if self._listed is None or self._listed[0] != earlier:
             script = self._script.with_injections(self._index, earlier)
             up_to_call = evolve(script, entries=script.entries[: self._index + 1])
@@ -180,8 +184,8 @@ class CallVariants:
 def possible_injections(log: RuleLog) -> Iterator[Injection]:
     """Yield what the search could inject after the last injection of a call."""
     if log.place_list is not None:
-        for place in log.place_list.injections():
-            yield from place
+        for at_one_point in log.place_list.injections():
+            yield from at_one_point
         yield from log.place_list.delays()
         yield from log.place_list.late_writes()
     if log.clients is not None:
@@ -191,19 +195,19 @@ def possible_injections(log: RuleLog) -> Iterator[Injection]:
             yield from interruptions_at(point, log.clients)
 
 
-def _cut_off_length(plan: Plan) -> float:
-    """A run has at most one cut-off."""
-    return sum(each.place.pause for each in plan if each.event is Interruption.CUT_OFF)
+def _cut_off_length(injections: InjectionList) -> float:
+    # A run has at most one cut-off.
+    return sum(each.place.pause for each in injections if each.event is Interruption.CUT_OFF)
 
 
-def _without_cut_off_length(plan: Plan) -> Plan:
-    return tuple(with_length(e, 0) if e.event is Interruption.CUT_OFF else e for e in plan)
+def _without_cut_off_length(injections: InjectionList) -> InjectionList:
+    return tuple(with_length(e, 0) if e.event is Interruption.CUT_OFF else e for e in injections)
 
 
-def _repeated_places(clients: ClientLog | None) -> set[Place]:
-    """Return the places in a client's loop, but for its first two iterations and its last."""
+def _repeated_points(clients: ClientLog | None) -> set[Place]:
+    """Return the injection points in a client's loop, but for iterations 1, 2 and the last."""
     if clients is None:
         return set()
     lines = group_by(clients.points, lambda each: (each.place.call, each.place.when, each.stack))
     visits = (list(dict.fromkeys(each.place for each in points)) for points in lines.values())
-    return {*places[2:-1] for places in visits}
+    return {*points[2:-1] for points in visits}
