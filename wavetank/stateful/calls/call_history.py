@@ -24,7 +24,7 @@ class CallHistory:
     - ``refusal``: the last call of ``take``, ``inject`` or ``kubectl`` that returned False.
     - ``failed_waits``: how often each method that waits has timed out.
     - ``first_skipped``: why a script first went on without one of its calls, or "".
-    - ``lists_places``: whether the log of each call lists the places inside it.
+    - ``lists_places``: whether the log of each call lists its injection points.
     - ``healed_fault``: a fault that a procedure's first call after it repairs, or None.
     - ``watches``: the watches of etcd that the user's code has opened.
     - ``has_untried_silence``: whether a library has had a watch, without ``silent_watches``.
@@ -96,13 +96,13 @@ class CallHistory:
         self.healed_fault = fault
 
     def watch(self, on_last_injection: Callable[[], None] = lambda: None) -> None:
-        """List the places of later calls, and call back just before a call's last injection."""
+        """List the injection points of later calls, and call back before the last injection."""
         self.lists_places = True
         self._on_last_injection = on_last_injection
 
     @contextmanager
     def last_watched_call(self) -> Iterator[None]:
-        """List no more places once the block has ended."""
+        """List no more injection points once the block has ended."""
         try:
             yield
         finally:

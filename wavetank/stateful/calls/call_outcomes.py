@@ -16,7 +16,7 @@ class KubectlCallStats:
 
     - ``accepted``, ``unchanged``: the number that took effect or were expected not to, and the
       number that had nothing to change.
-    - ``rejected``: how often each other one was rejected, by its message.
+    - ``rejected``: how often each other call was rejected, by its message.
     - ``unmodelled``: the ignored fields and unread hooks of the objects that they wrote.
     - ``has_read_error``: whether the test has read ``last_error``, and so expects rejections.
     """

@@ -41,9 +41,9 @@ class CallRecord:
     - ``stack``: its site, with the lines of all helpers in between.
     - ``client``, ``function``: the number of the client that made it or 0, and its function.
     - ``routine``: distinguishes that function's tasks of asyncio.
-    - ``is_background``: that is a background function.
+    - ``is_background``: the caller is a background function.
     - ``is_of_fixture``: a fixture made it, or a fixture's thread.
-    - ``contents``: a client's transaction or patch, which takes the place of the arguments.
+    - ``contents``: a client's transaction or patch, which replaces the arguments.
     - ``endpoint``: the member of etcd that the caller has chosen, or None.
     - ``answered``: if others ran before it had its result, the number of records and the second.
     - ``is_killed``: its client was killed there, and the procedure went on.
@@ -89,7 +89,7 @@ class CallRecord:
 
     @property
     def title(self) -> str:
-        """The call's name in reports. Places have its ``name``."""
+        """The call's name in reports. An injection point has the ``name`` instead."""
         return "state" if self.name == STATE_READ else self.name
 
     @property
@@ -104,35 +104,31 @@ class CallRecord:
 
     @property
     def target(self) -> str:
-        """Its first argument, such as the object of a request, or "" if that is hidden."""
+        """The call's first argument, such as the object of a request, or "" if that is hidden."""
         call = self.interrupted or self
         first = next(iter(call.values), None)
         return first if isinstance(first, str) and first in call.name else ""
 
     @property
     def request(self) -> str:
-        """Its name, such as ``api.get(pods/web)``."""
+        """The call's name, such as ``api.get(pods/web)``."""
         return (self.interrupted or self).name
 
     @property
     def line(self) -> str:
-        """The user's line that makes it, such as ``line 12`` or ``lock.py:3``."""
+        """The user's line that makes the call, such as ``line 12`` or ``lock.py:3``."""
         return self.site[-1].seen_from(self.home)
 
     @property
-    def first_line(self) -> str:
-        """The user's outermost line that leads to it, or "" if it has none."""
+    def programs_line(self) -> str:
+        """The call's ``line`` if that is in another file of the user's, else the outermost one."""
+        files = [each.file for each in self.site]
+        if len(set(files)) > 1 and is_users_file(files[-1]):
+            return self.line
         return self.site[0].seen_from(self.home) if self.site else ""
 
-    @property
-    def programs_line(self) -> str:
-        """Its ``first_line``, unless that calls the user's code in another file, which makes it."""
-        files = [each.file for each in self.site]
-        is_in_program = len(set(files)) > 1 and is_users_file(files[-1])
-        return self.line if is_in_program else self.first_line
-
     def by_caller_of(self, other: CallRecord) -> Self:
-        """Return it with the client and the lines of another call."""
+        """Return a copy with the client and the lines of another call."""
         return evolve(
             self,
             site=other.site,
@@ -148,7 +144,7 @@ class CallRecord:
 
     @property
     def is_interruption(self) -> bool:
-        """Whether it is no call."""
+        """Whether this record only marks an interruption, and is no call."""
         return self.interrupted is not None
 
     def describe_interruption(self) -> str:
@@ -161,7 +157,7 @@ class CallRecord:
         return f"{event} {moment}{injection.describe_length()}"
 
     def describe_injection(self, injection: Injection, *, is_second_run: bool) -> str:
-        """Return a sentence about one of its places. That of a task has the task's own line."""
+        """Return a sentence about an injection at this call. A task's call has the task's line."""
         is_of_task = self.client or self.is_background
         call = self.title
         if is_of_task and not (self.is_killed and injection.event is Interruption.KILL):
@@ -190,7 +186,7 @@ class CallRecord:
         )
 
     def note_start(self, second: float, steps: int) -> None:
-        """Record that it begins only now, after a delay or an interruption."""
+        """Record that the call begins only now, after a delay or an interruption."""
         self.second = second
         self.steps = steps
 
@@ -212,7 +208,7 @@ class CallRecord:
 
     @property
     def shows_arguments(self) -> bool:
-        """Whether it has strings or numbers as arguments, and its text has them all."""
+        """Whether the call has strings or numbers as arguments, and its text shows them all."""
         return bool(self.values) and all(repr(each) in str(self) for each in self.values)
 
     def note_answer(self, records: int, second: float) -> None:
@@ -266,7 +262,7 @@ class Topic(Enum):
     LEASE_OBJECT = auto()
     FINISHED_POD = auto()
     FAILED_POD = auto()
-    """It has failed, or something other than the program has deleted it."""
+    """A pod has failed, or something other than the program has deleted it."""
 
 
 @define(kw_only=True)
@@ -283,7 +279,7 @@ class Remark(CallRecord):
 
     @classmethod
     def at(cls, origin: CallRecord, topic: Topic, text: str, subject: str, position: int) -> Self:
-        """Return one with the time, the client and the lines of a record."""
+        """Return a remark with the time, the client and the lines of a record."""
         remark = cls(
             f"{topic.name} {subject}",
             origin.site,
@@ -303,7 +299,7 @@ class Remark(CallRecord):
 
     @property
     def is_logged(self) -> bool:
-        """Whether it is a record of the program's log."""
+        """Whether the remark is a record of the program's log."""
         return self.topic in (Topic.LOGGED, Topic.LOGGED_WARNING)
 
 

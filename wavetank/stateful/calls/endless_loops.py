@@ -30,7 +30,7 @@ MAX_READS = 20_000
 """Most reads of ``self.state`` or of the clock between two calls, in a ``while`` loop."""
 
 MAX_BOUNDED_READS = 500_000
-"""That limit in any other loop, which usually computes something and ends."""
+"""Most such reads in any other loop, which usually computes something and ends."""
 
 _ONLY_WAITS_TAKE_TIME = "time passes only in a wait such as time.sleep or run_for"
 
@@ -48,8 +48,7 @@ class LoopDetector:
     def note_read(self, caller: FrameType, runner: FrameType | None) -> str:
         """Count a read of the state or of the clock. Return why it is one too many, or ""."""
         self._reads += 1
-        stack = outer_frames(caller)
-        frames = takewhile(lambda frame: frame is not runner, stack)
+        frames = takewhile(lambda frame: frame is not runner, outer_frames(caller))
         is_polling = self._reads % MAX_READS == 0 and is_in_while_loop(frames)
         if is_polling or self._reads > MAX_BOUNDED_READS:
             return f"it polls without waiting; {_ONLY_WAITS_TAKE_TIME}"
@@ -82,7 +81,7 @@ class LoopDetector:
 
 
 def is_in_while_loop(frames: Iterable[FrameType]) -> bool:
-    """Return whether one of these frames is in such a loop. Those of wavetank's own waits end."""
+    """Return whether one of these frames is in a ``while`` loop. wavetank's own loops end."""
     for frame in (each for each in frames if package_of(each) != "wavetank"):
         tree = source_tree_of(frame.f_code)
         statement = tree.statements.get(frame.f_lineno)

@@ -32,7 +32,7 @@ class FailedCalls:
 
     @property
     def last(self) -> str:
-        """The latest one as a sentence, or ""."""
+        """The latest unhandled failure as a sentence, or ""."""
         return next((each.sentence for each in reversed(self._failures.values())), "")
 
     def note_failure(self, call: CallRecord, reason: str) -> None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
 from unittest import SkipTest
 
 from hypothesis.errors import HypothesisException
@@ -10,9 +9,6 @@ from hypothesis.errors import HypothesisException
 from wavetank.core.errors import BadInput
 from wavetank.core.runs.internal_errors import is_internal_error
 from wavetank.stateful.claims.own_invariants import is_failed_assertion, is_invalid_invariant
-
-if TYPE_CHECKING:
-    pass
 
 
 class InvalidScript(BaseException):

@@ -22,12 +22,12 @@ from wavetank.stateful.calls.call_records import CallRecord
 MAX_UNUSUAL_ITERATIONS = 3
 """Most iterations that get each role because they differ from the first, middle and last one."""
 
-MAX_PLACES_OF_SHORT_WAIT = 10
-"""A longer wait, such as that of ``upgrade_nodes``, is treated as a loop over its places."""
+MAX_POINTS_OF_SHORT_WAIT = 10
+"""A longer wait, such as that of ``upgrade_nodes``, is treated as a loop over its points."""
 
 
 class Candidates(NamedTuple):
-    """The ``events`` of one kind at a ``place`` in the rule's call with the index ``call``.
+    """The ``events`` of one kind at an injection point of the call with the index ``call``.
 
     ``idle`` has those that hit a node without pods.
     """
@@ -48,7 +48,8 @@ def key_injections(
         covered: set[Hashable] = set()
         for each in sorted(iteration, key=lambda each: each.place.when is not When.DURING):
             for event, own in roles(each).items():
-                if not covered >= (wanted := {each.place.when, *own}):
+                wanted = {each.place.when, *own}
+                if not wanted <= covered:
                     covered |= wanted
                     yield each.place, event
 
@@ -56,7 +57,7 @@ def key_injections(
 def grouped(
     line: LineEvent, places: Sequence[Candidates], keys: Sequence[tuple[Place, Event]]
 ) -> Iterator[InjectionGroup]:
-    """Yield each of the key injections by itself, and then the other events of each place."""
+    """Yield each of the key injections by itself, and then the other events of each point."""
     idle = {each.place: each.idle for each in places}
     for turn, (place, event) in enumerate(keys):
         tier = Tier.ROLE if turn else Tier.LINE
@@ -70,7 +71,7 @@ def grouped(
 
 
 def _reversed_bits(index: int) -> str:
-    """Sorting by this halves the gaps again and again: 0, 4, 2, 6, 1, 5, 3, 7."""
+    """Return a sort key that halves the gaps again and again: 0, 4, 2, 6, 1, 5, 3, 7."""
     return f"{index:032b}"[::-1]
 
 
@@ -89,13 +90,13 @@ def _key_iterations(
 
 
 def _iterations(places: Sequence[Candidates]) -> list[list[Candidates]]:
-    """A poll that repeats one call is one iteration of the loop around it, if there is one."""
+    """Group injection points by iteration. A poll is one iteration of any loop around it."""
     iterations = [[places[0]]]
     for last, each in pairwise(places):
         if each.call > last.call + 1 or each.place.call != last.place.call:
             iterations.append([])
         iterations[-1].append(each)
-    is_loop = places[0].call != places[-1].call or len(places) > MAX_PLACES_OF_SHORT_WAIT
+    is_loop = places[0].call != places[-1].call or len(places) > MAX_POINTS_OF_SHORT_WAIT
     return [[each] for each in places] if is_loop and len(iterations) == 1 else iterations
 
 

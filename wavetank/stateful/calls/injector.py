@@ -31,34 +31,32 @@ from wavetank.stateful.calls.concurrency.origins import Origin
 from wavetank.stateful.calls.late_writes import HeldWrite
 from wavetank.stateful.calls.rule_places import PlaceList, early_repairs
 from wavetank.stateful.calls.stages import Stage
-from wavetank.stateful.options.rule_options import RuleOptions
 from wavetank.stateful.user_code.call_sites import site_of
 
 if TYPE_CHECKING:
     from wavetank.stateful.calls.call_recorder import PresentCall
     from wavetank.stateful.calls.concurrency.tasks import Task
+    from wavetank.stateful.calls.processes.procedure import ProcedureProcess
     from wavetank.stateful.calls.rule_run import RuleRun
     from wavetank.stateful.execution.execution import Execution
 
 
 class Injector:
-    """Leaves an injection out if the rule does not reach its place, or if it is not possible there.
+    """Follows a ``plan``. It skips an injection whose point is not reached, or that is impossible.
 
-    - ``place_list``: the places since the last injection, if the search lists them.
-    - ``held_write``: the lost write that may still arrive.
+    - ``place_list``: the injection points since the last injection, if the search lists them.
+    - ``held_write``: the lost write that may still become a late write.
     """
 
     def __init__(
-        self,
-        execution: Execution[Any],
-        rule_run: RuleRun,
-        options: RuleOptions,
-        plan: Sequence[Injection],
+        self, execution: Execution[Any], rule_run: RuleRun, plan: Sequence[Injection]
     ) -> None:
         self._execution = execution
+        self._time = execution.time
+        self._history = execution.calls
         self._rule_run = rule_run
         self._log = rule_run.log
-        self._options = options
+        self._options = rule_run.options
         self._running = execution.running
         self._pending = list(plan)
         self._seconds_between_calls = 0
@@ -73,17 +71,27 @@ class Injector:
         return self._rule_run.stage is Stage.FIXTURES
 
     @property
-    def _call(self) -> PresentCall | None:
-        """The present call, unless it is a fixture's or is spared."""
+    def _injectable_call(self) -> PresentCall | None:
+        # Nothing is injected into a fixture's call, or into one that is spared.
         call = self._rule_run.calls.call
         if call is None or call.record.is_of_fixture:
             return None
         return None if self._spared and self._present_task in self._spared else call
 
     @property
+    def _present_record(self) -> CallRecord:
+        call = self._rule_run.calls.call
+        assert call is not None
+        return call.record
+
+    @property
     def _present_task(self) -> Task:
+        return self._process.begin_scheduling().present
+
+    @property
+    def _process(self) -> ProcedureProcess:
         assert self._rule_run.process is not None
-        return self._rule_run.process.begin_scheduling().present
+        return self._rule_run.process
 
     @contextmanager
     def sparing(self) -> Iterator[None]:
@@ -105,12 +113,12 @@ class Injector:
     @property
     def has_killed(self) -> bool:
         """Whether the procedure or a client has been killed. A run has only one kill."""
-        return self._has_happened(Interruption.KILL)
+        return any(each.interruption is Interruption.KILL for each in self._log.injected)
 
     def visit(self, place: Place) -> Action | None:
-        """Return the next action of a place, or kill the rule, or list what is possible there."""
+        """Return the next action at an injection point, or kill the rule, or list the point."""
         __tracebackhide__ = True
-        if (call := self._call) is None:
+        if (call := self._injectable_call) is None:
             return None
         run = self._execution.run
         if place.when is not When.AFTER and (step := next(self._repair_steps, None)) is not None:
@@ -120,12 +128,11 @@ class Injector:
         for each in (each for each in self._pending if each.place == place):
             if each.event is Interruption.REPAIR and (repairs := self._early_repairs()):
                 self.record(each)
-                self._repair_steps = self._execution.time.schedule.heal(repairs)
+                self._repair_steps = self._time.schedule.heal(repairs)
                 return self.visit(place)
             if each.event is Interruption.KILL and self._may_kill:
                 self.record(each)
-                assert self._rule_run.process is not None
-                self._rule_run.process.kill()
+                self._process.kill()
             if isinstance(each.event, Interruption):
                 continue
             if why_not_enabled(run.model, run.state, each.event) is None:
@@ -144,9 +151,7 @@ class Injector:
             return 0
         seconds = self._seconds_between_calls
         for each in tuple(self._pending):
-            if each.event in DELAY_EVENTS and each.place == call.place(
-                When.BEFORE, each.place.second
-            ):
+            if each.event in DELAY_EVENTS and call.has(each.place, When.BEFORE):
                 self.record(each)
                 seconds = each.place.second
                 if each.event is Interruption.DELAYS:
@@ -156,18 +161,18 @@ class Injector:
     def before_time_passes(self, seconds: int) -> Action | int:
         """Return the fault that is planned for now, or else the seconds that may pass."""
         __tracebackhide__ = True
-        call = self._call
+        call = self._injectable_call
         if call is None or self._execution.running != self._running:
             return seconds
-        waited = self._execution.time.clock - call.clock
+        waited = self._time.clock - call.clock
         if (fault := self.visit(call.place(When.DURING, waited))) is not None:
             return fault
         places = (each.place for each in self._pending)
-        later = (each.second for each in places if each == call.place(When.DURING, each.second))
+        later = (each.second for each in places if call.has(each, When.DURING))
         return min((seconds, *(second - waited for second in later if second > waited)))
 
     def limit_jump(self, seconds: int) -> int:
-        """Return how many idle seconds of a lease may pass at once, without losing a place."""
+        """Return how many idle seconds of a lease may pass without skipping an injection point."""
         places = self.place_list
         return seconds if places is None else places.limit_jump(seconds, self._may_kill)
 
@@ -179,9 +184,6 @@ class Injector:
                 seconds -= step
                 step = PassTime(step)
             yield step
-
-    def _has_happened(self, interruption: Interruption) -> bool:
-        return any(each.interruption is interruption for each in self._log.injected)
 
     @property
     def _may_kill(self) -> bool:
@@ -195,15 +197,15 @@ class Injector:
         return None if process is None else process.client_restart
 
     def _early_repairs(self) -> list[Action]:
-        return early_repairs(self._execution, self._options, self._log.injected)
+        return early_repairs(self._execution, self._options, self._log)
 
     def _trial_repair(self) -> Action | None:
         """Return a repair of the fault whose part in a failure this run tests."""
-        healed = self._execution.calls.healed_fault
+        healed = self._history.healed_fault
         if healed is None or not self._options.is_procedure:
             return None
         run = self._execution.run
-        repairs = (each for each, fault in self._execution.time.held_repairs() if fault == healed)
+        repairs = (each for each, fault in self._time.held_repairs() if fault == healed)
         return next((e for e in repairs if why_not_enabled(run.model, run.state, e) is None), None)
 
     # The events of the network.
@@ -221,21 +223,21 @@ class Injector:
     @property
     def _may_fail(self) -> bool:
         has_failed = any(each.interruption in FAILURE_EVENTS for each in self._log.injected)
-        return self._call is not None and not has_failed
+        return self._injectable_call is not None and not has_failed
 
     def note_watch(self) -> None:
         """Record that a library has opened a watch."""
         if not self._options.silent_watches:
-            self._execution.calls.note_untried_silence()
+            self._history.note_untried_silence()
 
     def offer(self, event: Interruption, when: When, second: int = 0, pause: float = 0) -> None:
-        """Let the search try an event in the present call. The numbers are those of its place."""
-        if self.place_list is not None and (call := self._call) is not None:
+        """Let the search try an event in the present call. ``Place`` explains the numbers."""
+        if self.place_list is not None and (call := self._injectable_call) is not None:
             self.place_list.offer(event, call.place(when), second, pause)
 
     def inject(self, event: Interruption, when: When) -> Place | None:
-        """If an event is planned for the present call, record it, and return its place."""
-        call = self._call
+        """Record an event that is planned for the present call, and return its injection point."""
+        call = self._injectable_call
         if call is None or (planned := self.planned(call.place(when), event)) is None:
             return None
         self.record(planned)
@@ -243,28 +245,25 @@ class Injector:
 
     def hold_write(self, send: Callable[[], object], seconds: float) -> None:
         """Keep the lost write of the present call, which may arrive within that many seconds."""
-        assert self._rule_run.calls.call is not None
-        self._log.has_held_write = True
-        deadline = self._execution.time.after(seconds)
-        self.held_write = HeldWrite(send, self._rule_run.calls.call.record, deadline)
+        self.held_write = HeldWrite(send, self._present_record, self._time.after(seconds))
 
-    def arriving_write(self, place: Place, call: CallRecord) -> HeldWrite | None:
-        """Release the held write if its arrival is planned here, or else list that it could be."""
+    def take_late_write(self, place: Place, call: CallRecord) -> HeldWrite | None:
+        """Release the held write if it is planned to take effect here, or list that it could."""
         held = self.held_write
-        if held is None or call.is_of_fixture or self._execution.time.now > held.deadline:
+        if held is None or call.is_of_fixture or self._time.now > held.deadline:
             return None
-        arrival = Injection(place, Interruption.LATE_WRITE)
-        if arrival in self._pending:
+        late_write = Injection(place, Interruption.LATE_WRITE)
+        if late_write in self._pending:
             self.held_write = None
             return held
         if self.place_list is not None:
-            self.place_list.offer_late_write(arrival, (call.client, call.stack, place.when))
+            self.place_list.offer_late_write(late_write, (call.client, call.stack, place.when))
         return None
 
     # The turns and interruptions of concurrent clients.
 
     def planned(self, place: Place, *events: Interruption) -> Injection | None:
-        """Return one of these events that is planned for a place, with any length."""
+        """Return an injection of these events that is planned at a point, with any length."""
         for each in self._pending:
             if each.event in events and each.place.without_numbers() == place:
                 return each
@@ -276,9 +275,9 @@ class Injector:
 
     def record_turn(self, turn: Injection, origin: Origin) -> None:
         """Record that a task is about to run out of order, while the procedure waits."""
-        call = self._rule_run.calls.call
-        waiting = self._rule_run.calls.new_record("concurrently()", site_of(origin.lines))
-        self.record_interruption(turn, turn, call.record if call else waiting)
+        calls = self._rule_run.calls
+        waiting = calls.new_record("concurrently()", site_of(origin.lines))
+        self.record_interruption(turn, turn, calls.call.record if calls.call else waiting)
 
     def record_interruption(self, planned: Injection, actual: Injection, call: CallRecord) -> None:
         """Record that a client is about to be interrupted before or after a call."""
@@ -292,10 +291,7 @@ class Injector:
 
     def record(self, injection: Injection, call: CallRecord | None = None) -> None:
         """Record that an injection is about to happen, by default in the present call."""
-        execution = self._execution
-        if call is None:
-            assert self._rule_run.calls.call is not None
-            call = self._rule_run.calls.call.record
+        call = call or self._present_record
         is_second_run = self.has_killed and self._log.killed_client in (0, call.client)
         restart = self._client_restart if injection.event is Interruption.KILL else None
         if restart is not None:
@@ -309,7 +305,7 @@ class Injector:
             seconds = self._options.restart_after if restart is None else format_seconds(restart)
             text += f", and runs again {seconds} s later"
         interruption = injection.event if isinstance(injection.event, Interruption) else None
-        steps = execution.step_count
+        steps = self._execution.step_count
         source = tuple(map(str, call.site))
         self._log.injected.append(
             InjectionRecord(injection.place, steps, interruption, text, source)
@@ -318,10 +314,10 @@ class Injector:
             self._log.clients.note_injection()
         self._pending.remove(injection)
         if not self._pending:
-            execution.calls.note_last_injection()
+            self._history.note_last_injection()
         self.begin_listing()
 
     def begin_listing(self) -> None:
-        """List places once the plan is done. Earlier ones belong to a run with a shorter plan."""
-        if self._execution.calls.lists_places and not self._pending:
+        """List injection points once the plan is done. A shorter plan lists the earlier ones."""
+        if self._history.lists_places and not self._pending:
             self.place_list = PlaceList(self._execution, self._options, self._log)

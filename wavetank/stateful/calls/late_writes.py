@@ -1,14 +1,14 @@
 """A write that takes effect after its call has timed out.
 
-A run with a lost write lists the places at which that could arrive: after each later call of any
-client, and before one that follows a read of the state. The arrival is a second injection, which
-counts as no further disturbance.
+A run *holds* a lost write, and lists the injection points at which it could still take effect:
+after each later call of any client, and before a call that follows a read of the state. The late
+write is a second injection, which counts as no further disturbance.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from attrs import evolve, frozen
 
@@ -16,7 +16,8 @@ from wavetank.core.traces.places import When
 from wavetank.stateful.calls.call_records import NOT_RETURNED, CallRecord
 
 if TYPE_CHECKING:
-    from wavetank.stateful.execution.execution import Execution
+    from wavetank.stateful.execution.check_timing import CheckTiming
+    from wavetank.stateful.execution.kubectl_session import KubectlSession
 
 
 @frozen
@@ -28,18 +29,19 @@ class HeldWrite:
     deadline: float
 
     def new_record(self, second: float, steps: int) -> CallRecord:
-        """Return the record of its arrival, which a report lists like a call."""
+        """Return the record of the late write, which a report lists like a call."""
         return evolve(
             self.call, second=second, steps=steps, result=NOT_RETURNED, injected=[], answered=None
         )
 
-    def arrive(self, execution: Execution[Any], record: CallRecord, when: When) -> None:
-        """Perform it for nobody, before or after another call, and record its result.
+    def perform(
+        self, checks: CheckTiming, kubectl: KubectlSession, record: CallRecord, when: When
+    ) -> None:
+        """Send the write before or after another call, and record the result that no client gets.
 
         Before a call, the user's invariants must wait: a rule may have recorded what it will do.
         """
         __tracebackhide__ = True
-        checks = execution.checks.unchecked if when is When.BEFORE else execution.checks.as_one_step
-        kubectl = execution.kubectl
-        with checks(), kubectl.for_other_client(), kubectl.expecting_rejections():
+        timing = checks.unchecked() if when is When.BEFORE else checks.as_one_step()
+        with timing, kubectl.for_other_client(), kubectl.expecting_rejections():
             record.note_result(self.send(), kubectl.error, is_short=True)

@@ -40,10 +40,10 @@ class ProcedureRun(RuleRun):
     def _start(self, patches: ExitStack) -> None:
         self._deadline_began = self.began
         self._execution.calls.note_procedure(self.name, self.log)
-        self.process = ProcedureProcess(self._execution, self, self.stopper, patches)
+        self.process = ProcedureProcess(self._execution, self, patches)
         self.runtime = self.process.runtime
         self.process.start_runtime(patches)
-        if self._options.restart_after is not None:
+        if self.options.restart_after is not None:
             self.runtime.prepare_kills()
 
     @override
@@ -109,10 +109,10 @@ class ProcedureRun(RuleRun):
 
     @property
     def _is_kill_planned(self) -> bool:
-        return self.injector.plans_kill and self._options.restart_after is not None
+        return self.injector.plans_kill and self.options.restart_after is not None
 
     def _wait_for_restart(self) -> None:
-        if seconds := self._options.restart_after:
+        if seconds := self.options.restart_after:
             self.calls.wait_as_call(RESTART_CALL, seconds)
 
     # Concurrent clients.
@@ -144,20 +144,13 @@ class ProcedureRun(RuleRun):
     @property
     def has_deadline(self) -> bool:
         """Whether ``within`` would end the procedure if it never finished."""
-        return self._options.within is not None and self.stage is Stage.FUNCTION
-
-    @property
-    def has_time_left(self) -> bool:
-        """Whether the procedure has a deadline. If that has passed, this ends the procedure."""
-        __tracebackhide__ = True
-        self.check_deadline()
-        return self.has_deadline
+        return self.options.within is not None and self.stage is Stage.FUNCTION
 
     @override
     def check_deadline(self) -> None:
         """End a procedure that has taken longer than ``within``."""
         __tracebackhide__ = True
-        limit = self._options.within
+        limit = self.options.within
         if limit is None or not self.has_deadline:
             return
         absent = self.log.clients.absent_seconds if self.log.clients else 0

@@ -36,10 +36,10 @@ class RuleErrors:
 
     def __init__(self, execution: Execution[Any], rule: Callable[..., Any], log: RuleLog) -> None:
         self._execution = execution
+        self._time = execution.time
         self._rule = rule
         self._log = log
         self._running = execution.running
-        self._first_step = execution.step_count
 
     def is_violation(self, error: BaseException) -> bool:
         """Return whether an error comes from a claim or an invariant."""
@@ -59,8 +59,8 @@ class RuleErrors:
         """Return the faults that have not been healed, except those of the rule's own calls."""
         actions = self._execution.run.actions
         injected = (actions[each.step] for each in self._log.injected if each.interruption is None)
-        held = [fault for _, fault in self._execution.time.held_repairs()]
-        others = (*actions[: self._first_step], *injected)
+        held = [fault for _, fault in self._time.held_repairs()]
+        others = (*actions[: self._log.first_step], *injected)
         return tuple(dict.fromkeys(each for each in others if each in held))
 
     def discard_run(self, error: BaseException) -> NoReturn:
@@ -79,11 +79,10 @@ class RuleErrors:
 
     def _decide_open_deadlines(self) -> None:
         """Let time pass while a claim is false, unless the rule has left a fault of its own."""
-        execution = self._execution
-        checker = execution.own_invariants
+        checker = self._execution.own_invariants
         if not checker.false_since or any(e.startswith("inject(") for e in self._log.calls):
             return
         open_claims = set(checker.false_since)
-        execution.time.run_until(
+        self._time.run_until(
             lambda: open_claims.isdisjoint(checker.false_since), checker.last_deadline()
         )

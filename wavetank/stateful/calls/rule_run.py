@@ -67,19 +67,19 @@ class RuleRun:
         self._execution = execution
         self._time = execution.time
         self._rule = rule
-        self._options = options
+        self.options: RuleOptions = options
         self._running = execution.running
         self.name = rule.__name__
         code = getattr(unwrap(rule), "__code__", None)
         self.file: str = code.co_filename if code else ""
         self.began: int = self._time.clock
         self.log: RuleLog = RuleLog(began=self.began, first_step=execution.step_count)
-        self.calls: CallRecorder = CallRecorder(execution, self, options, code)
-        self.injector: Injector = Injector(execution, self, options, plan)
-        self.lease_expiries = LeaseExpiries(self.calls)
         self.errors = RuleErrors(execution, rule, self.log)
-        self.stopper = Stopper()
+        self.stopper: Stopper = Stopper()
         self.halting = Halting(self._halt_if_killed)
+        self.injector: Injector = Injector(execution, self, plan)
+        self.calls: CallRecorder = CallRecorder(execution, self, code)
+        self.lease_expiries = LeaseExpiries(self.calls)
 
     # The call.
 
@@ -142,7 +142,7 @@ class RuleRun:
         self.log.place_list = self.injector.place_list
 
     def _handle_own_error(self, error: BaseException) -> None:
-        """Only warn of an error that follows a fault: a plain rule promises nothing about those."""
+        """Turn an error that follows a fault into a warning. A plain rule need not survive one."""
         __tracebackhide__ = True
         if any(each.interruption is not Interruption.LAG for each in self.log.injected):
             self.errors.discard_run(error)

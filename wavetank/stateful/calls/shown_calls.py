@@ -22,7 +22,7 @@ def _coarse(call: CallRecord) -> Hashable:
 
 
 def _kind_of_result(call: CallRecord) -> str:
-    """Leave out the data, such as revisions and names, which would make every run look new."""
+    """Return a result without data such as revisions, which would make every run look new."""
     if call.error:
         return "failed"
     if call.result == NOT_RETURNED or call.result.startswith("raised "):

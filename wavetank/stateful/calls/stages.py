@@ -9,10 +9,10 @@ class Stage(Enum):
     """What the procedure's own thread is doing."""
 
     FIXTURES = auto()
-    """It sets them up or tears them down. Nothing is injected."""
+    """The thread sets fixtures up or tears them down. Nothing is injected."""
 
     FUNCTION = auto()
-    """Only this can be killed, and ``within`` applies only to this."""
+    """The test function runs. Only this stage can be killed, and only here ``within`` applies."""
 
     PLAY_ON = auto()
-    """It waits until the claims are decided."""
+    """The function has returned, and the thread waits until the claims are decided."""

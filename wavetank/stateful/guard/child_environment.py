@@ -61,7 +61,7 @@ def is_wavetanks(cluster: ClusterEntry) -> bool:
 
 
 def _must_hide_kube_folder(home: Path, own_home: Path) -> bool:
-    """A test may have made a home of its own, with the kubeconfig of its cluster."""
+    # A test may have made a home of its own, with the kubeconfig of its cluster.
     if not os.path.lexists(home / KUBE_FOLDER):
         return False
     return home == own_home or not all(map(is_wavetanks, clusters_in(files_in_home(home))))

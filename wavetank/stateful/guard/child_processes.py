@@ -137,9 +137,9 @@ class ChildProcesses:
             self._guard.refuse(_NEW_INTERPRETER)
 
     def _is_exempt(self, caller: FrameType | None) -> bool:
-        """A finalizer can interrupt any frame, so the frames above it say nothing."""
         if self._guard.is_paused:
             return True
+        # A finalizer can interrupt any frame, so the frames above it say nothing.
         return caller is not None and is_called_by_wavetank(caller) and not is_finalizing(caller)
 
     @contextmanager
@@ -206,7 +206,7 @@ def _with_variables(command: str, environment: Mapping[str, str]) -> str:
 
 
 def _kubeconfigs_of(command: Command, environment: Mapping[str, str], folder: str) -> list[Path]:
-    """Return those that a process is given, by an option, another argument or a variable."""
+    """Return the kubeconfigs that a process gets by an option, another argument or a variable."""
     named = os.pathsep.join((*command.kubeconfigs(), environment["KUBECONFIG"]))
     others = (Path(folder, each) for each in (*command.possible_files(), *environment.values()))
     return [*files_of(named, folder), *filter(read_if_kubeconfig, others)]

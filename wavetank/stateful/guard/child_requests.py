@@ -20,7 +20,7 @@ _READ_SECONDS = 1
 
 
 class ChildRequests:
-    """A real listener, which makes each request a refusal of one ``guard``."""
+    """A real listener that turns each request of a child process into a refusal of ``guard``."""
 
     def __init__(self, guard: Guard) -> None:
         self._guard = guard

@@ -48,7 +48,6 @@ class Connections:
             self._guard.check_connection((name, int(port)), caller)
 
     def _before_connect(self, caller: FrameType, sock: socket.socket, address: Any) -> None:
-        """Check a new connection."""
         __tracebackhide__ = True
         try:
             self._guard.check_connection(address, caller)
@@ -57,12 +56,11 @@ class Connections:
             raise
 
     def _before_sendto(self, caller: FrameType, _sock: socket.socket, *arguments: Any) -> None:
-        """Check a datagram."""
         __tracebackhide__ = True
         self._guard.check_connection(arguments[-1], caller)
 
     def _before_sendmsg(self, caller: FrameType, sock: socket.socket, *arguments: Any) -> None:
-        """Check a call whose buffers may be an iterator, which only the socket may read."""
+        """Check ``sendmsg``, whose buffers may be an iterator, which only the socket may read."""
         __tracebackhide__ = True
         if len(arguments) > 3 and arguments[3]:
             self._guard.check_connection(arguments[3], caller)
@@ -93,7 +91,7 @@ class Connections:
     def _check_first_data(
         self, sock: socket.socket, peer: tuple[Any, ...], *, has_target: bool
     ) -> None:
-        """The name of a TLS server may have other addresses by now, or be behind a proxy."""
+        # The name of a TLS server may have other addresses by now, or be behind a proxy.
         __tracebackhide__ = True
         guard = self._guard
         guard.check_cluster(peer)

@@ -23,7 +23,7 @@ from wavetank.stateful.runtime.kubeconfig_errors import HOME_KUBECONFIG
 POD_VARIABLES = ("KUBERNETES_SERVICE_HOST", "KUBERNETES_SERVICE_PORT")
 
 SERVER_VARIABLES = (*POD_VARIABLES, *URL_VARIABLES)
-"""These lead to a cluster without a kubeconfig."""
+"""The variables that lead to a cluster without a kubeconfig."""
 
 SERVICE_ACCOUNT_FOLDER = "/var/run/secrets/kubernetes.io/serviceaccount"
 
@@ -44,11 +44,10 @@ _defaults: list[_Default] = []
 
 @contextmanager
 def as_default_cluster(kubeconfig: str) -> Iterator[None]:
-    """During the block, this is the default kubeconfig, and the process is in no pod."""
+    """During the block, make a kubeconfig the default, and hide that the process is in a pod."""
     variables = {"KUBECONFIG": kubeconfig, **dict.fromkeys(SERVER_VARIABLES), **_proxy_exceptions()}
-    default = _Default(
-        kubeconfig, {e: os.environ.get(e) for e in ("KUBECONFIG", *SERVER_VARIABLES)}
-    )
+    replaced = {name: os.environ.get(name) for name in ("KUBECONFIG", *SERVER_VARIABLES)}
+    default = _Default(kubeconfig, replaced)
     with ExitStack() as stack:
         _defaults.append(default)
         stack.callback(_defaults.remove, default)
@@ -68,7 +67,7 @@ def as_users_default() -> AbstractContextManager[None]:
 
 
 def wavetanks_kubeconfig() -> str:
-    """Return that of the test's default cluster, even if the test has changed ``KUBECONFIG``."""
+    """Return the test's default kubeconfig, even if the test has changed ``KUBECONFIG``."""
     present = os.environ.get("KUBECONFIG", "")
     if is_served(present):
         return present
@@ -102,7 +101,7 @@ def _modules_with_default_location(_module_count: int) -> list[ModuleType]:
 
 
 def _hide_service_account(patches: Patches) -> None:
-    """Some libraries take the token's file for the sign of a pod, whatever the variables say."""
+    # Some libraries take the token's file for the sign of a pod, whatever the variables say.
 
     def check(_caller: FrameType, path: Any = None, *_others: Any, **_options: Any) -> None:
         name = os.fspath(path) if isinstance(path, os.PathLike) else path
@@ -147,7 +146,7 @@ def changed_variables(**values: str | None) -> Iterator[None]:
 
 
 def _restore_variable(name: str, own: str | None, earlier: str | None) -> None:
-    """The test's ``monkeypatch`` may have restored a value that is older than the block."""
+    # The test's `monkeypatch` may have restored a value that is older than the block.
     if os.environ.get(name) == own:
         _set_variable(name, earlier)
 

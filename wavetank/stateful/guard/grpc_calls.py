@@ -32,7 +32,7 @@ def _patch_channels(patches: Patches, guard: Guard) -> None:
 
 
 def _before_channel(guard: Guard, caller: FrameType, _channel: Any, target: str, *_: Any) -> None:
-    """A client may wait for its channel before any call. One to the simulation is harmless."""
+    # A client may wait for its channel before any call. One to the simulation is harmless.
     __tracebackhide__ = True
     for address in addresses_in(target):
         if not is_server_address(address):
@@ -40,7 +40,7 @@ def _before_channel(guard: Guard, caller: FrameType, _channel: Any, target: str,
 
 
 def _before_call(guard: Guard, caller: FrameType, method: Any, *_: Any, **__: Any) -> None:
-    """The channel may be older than the test."""
+    # Each call is checked too, since its channel may be older than the test.
     __tracebackhide__ = True
     target = getattr(method, "_target", None) or getattr(method._channel, "target", b"")
     for address in addresses_in(os.fsdecode(target() if callable(target) else target)):

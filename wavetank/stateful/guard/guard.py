@@ -16,7 +16,11 @@ from wavetank.core.modules.frames import package_of
 from wavetank.core.servers.real_programs import served_ports
 from wavetank.stateful.calls.concurrency.finalizers import is_finalizing
 from wavetank.stateful.calls.concurrency.runtime import STRAY_REQUEST
-from wavetank.stateful.calls.user_clock import present_execution
+from wavetank.stateful.calls.user_clock import (
+    present_execution,
+    present_rule_run,
+    rule_run_in_own_code,
+)
 from wavetank.stateful.guard.addresses import find_address
 from wavetank.stateful.guard.opened_kubeconfigs import opened_servers
 from wavetank.stateful.guard.origins import present_origin
@@ -56,7 +60,7 @@ class _RepeatedRefusal(BaseException):
 
 
 class Guard:
-    """The checks of one test, which runs on the thread that creates this.
+    """The checks of one test. Create the guard on the thread that runs the test.
 
     - ``environments``: the user's, as they were before wavetank changed any variable.
     - ``loaded``: the URLs of the configurations that libraries had loaded by then.
@@ -70,7 +74,7 @@ class Guard:
     """What the error says if a child process sends a request to the simulated server."""
 
     HARMLESS_REQUESTS: tuple[bytes, ...] = ()
-    """The beginnings of those that are rejected without an error."""
+    """The beginnings of a child process's requests that are rejected without an error."""
 
     def __init__(self, environments: Sequence[Mapping[str, str]], loaded: Sequence[str]) -> None:
         self.environments = environments
@@ -138,7 +142,8 @@ class Guard:
         address = _as_named(address)
         if find_address(address, execution.calls.allowed_addresses) is not None:
             return
-        runtime = execution.rule_run and execution.rule_run.runtime
+        rule_run = execution.rule_run
+        runtime = rule_run and rule_run.runtime
         is_wavetanks = _is_served_here(address) or normal_address(address) in self.clusters.served
         if is_wavetanks and not (runtime and runtime.needs_schedule):
             return
@@ -149,7 +154,7 @@ class Guard:
         )
 
     def _refuse_real_request(self) -> NoReturn:
-        """A request has reached the simulated address, but not through a simulated connection."""
+        """Refuse a request that has reached the simulated address over a real connection."""
         __tracebackhide__ = True
         execution = present_execution() or present_execution(self._thread)
         rule_run = execution and execution.rule_run
@@ -157,7 +162,7 @@ class Guard:
             has_served = is_served(os.environ.get("KUBECONFIG", ""))
             self.refuse(_BEFORE_SERVED_CLUSTER if has_served else describe_outside_request())
         refuse_request_of_fork(rule_run)
-        if execution.setup.has_address or not _is_in_own_code():
+        if execution.setup.has_address or rule_run_in_own_code() is None:
             self.refuse(STRAY_REQUEST)
         if execution.options.model == "raft":
             self.refuse("Raft has no server for libraries; use EtcdMachine or RunbookMachine")
@@ -216,11 +221,9 @@ class Guard:
 
     def _refuse_action(self, action: str) -> NoReturn:
         __tracebackhide__ = True
-        execution = present_execution()
-        rule_run = execution and execution.rule_run
-        name = "the test"
-        if rule_run and rule_run.is_procedure and rule_run.running_clients is not None:
-            name = rule_run.running_clients.present.principal.name
+        rule_run = present_rule_run()
+        clients = rule_run and rule_run.running_clients
+        name = clients.present.principal.name if clients else "the test"
         self.refuse(f"{name} {action}")
 
     def refuse(self, problem: str) -> NoReturn:
@@ -231,9 +234,8 @@ class Guard:
         self.note_refusal(error)
         if os.getpid() != self._process:
             tell_parent(str(error))
-        execution = present_execution()
-        if execution and execution.rule_run and _is_in_own_code():
-            execution.rule_run.stop(error)
+        if (rule_run := rule_run_in_own_code()) is not None:
+            rule_run.stop(error)
         if is_repeated and real_thread_id() == self._thread:
             self.end_retries(error)
         raise error
@@ -248,7 +250,7 @@ class Guard:
         self._refusal = self._refusal or error
 
     def take_refusal(self) -> NotSimulated | None:
-        """Return that error, which the caller must report, and forget it."""
+        """Return the first refusal, which the caller must report, and forget it."""
         refusal = self._refusal
         self._refusal = None
         return refusal
@@ -257,8 +259,8 @@ class Guard:
 def refuse_request_of_fork(rule_run: RuleRun) -> None:
     """End the test if the caller is a fork, whose request would reach a copy of the cluster."""
     __tracebackhide__ = True
-    if rule_run.runtime is not None and rule_run.runtime.is_in_fork:
-        problem = rule_run.runtime.users_line() + _FORKED_REQUEST
+    if (runtime := rule_run.runtime) is not None and runtime.is_in_fork:
+        problem = runtime.users_line() + _FORKED_REQUEST
         tell_parent(problem)
         rule_run.stop(NotSimulated(problem))
 
@@ -272,19 +274,14 @@ def running_rule(thread: int | None = None) -> Execution[Any] | None:
     return execution if is_procedure or execution.phase is RunPhase.IN_RULE else None
 
 
-def _is_in_own_code() -> bool:
-    execution = present_execution()
-    return bool(execution and execution.rule_run and execution.rule_run.calls.is_in_own_code)
-
-
 def _is_served_here(address: Any) -> bool:
     return normal_address(address) in [format_address((LOOPBACK, each)) for each in served_ports()]
 
 
 def _as_named(address: Any) -> Any:
     """Undo the invention of an address by a procedure's resolver."""
-    execution = present_execution()
-    runtime = execution and execution.rule_run and execution.rule_run.runtime
+    rule_run = present_rule_run()
+    runtime = rule_run and rule_run.runtime
     if runtime and isinstance(address, tuple):
         return runtime.network.names.name_of(address[0]), address[1]
     return address

@@ -65,7 +65,7 @@ def opened_servers() -> dict[str, str]:
 
 
 def _parse_new_files() -> None:
-    """A content stays unparsed until its servers are stored, since other threads check too."""
+    # A content stays unparsed until its servers are stored, since other threads check too.
     for content, file in _unparsed.copy().items():
         for cluster in parse_clusters(content):
             if not cluster.is_served:
@@ -86,6 +86,6 @@ def _before_open(
 
 
 def _before_listen(_caller: FrameType, sock: socket.socket, *_: Any) -> None:
-    """A new server of this process may get the port of a mock that has ended."""
+    # A new server of this process may get the port of a mock that has ended.
     _parse_new_files()
     _servers.pop(normal_address(socket.SocketType.getsockname(sock)), None)

@@ -21,14 +21,14 @@ class Origin:
 
     @property
     def is_allowed(self) -> bool:
-        """Whether its code may use a real cluster on purpose now."""
+        """Whether the code of this origin may use a real cluster on purpose now."""
         return False
 
 
 OTHER_CODE = Origin()
 
 _of_context: ContextVar[Origin | None] = ContextVar("origin", default=None)
-"""An asyncio task inherits this. A thread does not."""
+"""The origin of the running code. An asyncio task inherits it, but a thread does not."""
 
 _of_workers: WeakKeyDictionary[object, Origin] = WeakKeyDictionary()
 """The origin of each thread, and of each job of a ``ThreadPoolExecutor``."""

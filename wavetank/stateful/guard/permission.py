@@ -28,7 +28,7 @@ class Permission(Origin):
         return self._is_in_force
 
     def grant(self) -> None:
-        """Allow its code the user's clusters, and make the user's the default one."""
+        """Let the block's code use the user's clusters, with the user's default cluster."""
         finalize_skipped_objects()
         self._default.enter_context(as_users_default())
         self._is_in_force = True

@@ -40,7 +40,7 @@ _REMEDIES = (
 
 
 class ProcessGuard(Guard):
-    """It checks every thread, except while an ordinary test or its fixture is running.
+    """A guard that checks every thread, except while an ordinary test or its fixture runs.
 
     Then it checks only the threads, jobs and tasks that code of a wavetank test has started.
     """
@@ -140,7 +140,7 @@ class ProcessGuard(Guard):
 
     @override
     def end_retries(self, error: NotSimulated) -> NoReturn:
-        """pytest skips the remaining finalizers after any other ``BaseException``."""
+        # pytest skips the remaining finalizers after any other `BaseException`.
         __tracebackhide__ = True
         if self._is_ordinary:  # the exception would leave a task, and end the ordinary test
             raise error

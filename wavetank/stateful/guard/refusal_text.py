@@ -9,7 +9,7 @@ from types import FrameType
 
 from wavetank.core.interception.thread_state import real_thread_id
 from wavetank.core.modules.frames import package_of
-from wavetank.stateful.calls.user_clock import present_execution
+from wavetank.stateful.calls.user_clock import rule_run_in_own_code
 from wavetank.stateful.runtime.callers import users_line
 from wavetank.stateful.user_code.call_sites import SourceLine, is_users_file
 
@@ -25,10 +25,9 @@ def at_present_line(problem: str, test_thread: int) -> str:
     Another thread usually works for the test's own, so the lines of that come first.
     """
     caller = sys._getframe()
-    execution = present_execution()
-    rule_run = execution and execution.rule_run
-    if rule_run and rule_run.runtime and rule_run.calls.is_in_own_code:
-        lines = list(rule_run.runtime.origin(caller).lines)
+    rule_run = rule_run_in_own_code()
+    if runtime := rule_run and rule_run.runtime:
+        lines = list(runtime.origin(caller).lines)
     elif real_thread_id() == test_thread:
         lines = _users_lines(caller)
     else:

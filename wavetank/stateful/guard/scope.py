@@ -36,7 +36,7 @@ _scopes: list[Guard] = []
 _patches = Patches()
 
 _environments: list[Mapping[str, str]] = []
-"""The user's, from before a block that is no test."""
+"""The user's environments, from before each open block that is no test."""
 
 
 @contextmanager

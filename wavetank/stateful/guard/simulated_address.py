@@ -94,7 +94,7 @@ def kubeconfig_file() -> str:
 
 @cache
 def spare_kubeconfig_file() -> str:
-    """Return a second such file, which a child of a wider fixture may rewrite without harm."""
+    """Return a second kubeconfig, which a child of a wider fixture may rewrite without harm."""
     return str(write_kubeconfig(lasting_folder() / "kubeconfig", server_url()))
 
 

@@ -3,6 +3,9 @@
 All of them share one Python. So the mutable objects that modules hold stay where they are, and
 their *contents* are saved and written back. No object is copied, and so none changes its identity.
 
+A *holder* reads and writes the contents of one object. A *look* compares the holders with their
+objects. A *twin* is a client's own lock or pool in place of one that a module has.
+
 - ``fresh_runs.py``: when the state is restored for a run, and after a test.
 - ``sharing.py``: the objects that clients share nevertheless.
 - ``savepoints.py``: saves and restores contents.

@@ -13,7 +13,7 @@ _WORD = ctypes.sizeof(ctypes.c_void_p)
 
 
 def _body_of(value: object, base: type) -> Any:
-    """Return the words after its header, without its attributes and its weak references."""
+    """Return the words after an object's header, without its attributes and weak references."""
     offsets = (base.__basicsize__, base.__dictoffset__, base.__weakrefoffset__)
     words = (min(each for each in offsets if each > 0) - object.__basicsize__) // _WORD
     return (ctypes.c_size_t * words).from_address(id(value) + object.__basicsize__)
@@ -32,7 +32,7 @@ def swap_bodies(first: object, second: object, base: type) -> None:
 
 
 def _move_small_table(words: list[int], source: Any, destination: Any) -> None:
-    """A small set has its table inside itself. Its fourth word points to that."""
+    # A small set has its table inside itself. Its fourth word points to that table.
     offset = words[3] - ctypes.addressof(source)
     if 0 <= offset < ctypes.sizeof(source):
         words[3] = ctypes.addressof(destination) + offset

@@ -91,7 +91,7 @@ _WRAPPERS = (
     *(tuple, frozenset, MappingProxyType, MethodType, BuiltinFunctionType, MethodWrapperType),
     *(frozendict, partial, property, classmethod, staticmethod),
 )
-"""These never change, but may lead to objects that do."""
+"""The classes whose instances never change, but may lead to objects that do."""
 
 _IMMUTABLE_TYPE = 1 << 8
 
@@ -240,12 +240,12 @@ class Discovery:
             self._follow([vars(value).get("__wrapped__")], variable)
 
     def _visit_function(self, function: FunctionType, variable: Variable) -> None:
-        """The closure of a function that the running test has defined has that test's variables."""
         self._add(VariableHolder, function, variable._replace(owner=function.__name__, name=""))
         followed = [vars(function).get("__wrapped__")]
         package = str(function.__globals__.get("__name__")).partition(".")[0]
         code = function.__code__
         outer = code.co_filename, code.co_qualname.partition(".<locals>")[0]
+        # The closure of a function that the running test has defined has that test's variables.
         if package not in TOOLS and outer not in self._running:
             followed += function.__defaults__, function.__kwdefaults__, function.__closure__
         self._follow(followed, variable)

@@ -26,12 +26,11 @@ type Variables = dict[int, dict[Any, Any]]
 
 
 class _Scope(ExitStack):
-    """A part of a test. It follows the modules only from its first run or procedure on."""
+    """Follows the modules from the first run or procedure on. A search's runs own all changes."""
 
-    machine: type | None = None
-
-    def __init__(self) -> None:
+    def __init__(self, machine: type | None) -> None:
         super().__init__()
+        self.machine = machine
         self._begun: tuple[ModuleState, Savepoint] | None = None
 
     def begin(self) -> None:
@@ -56,26 +55,18 @@ class _Scope(ExitStack):
         state.restore(start)
 
 
-class _Search(_Scope):
-    """A search of a ``machine``. All changes belong to its runs."""
-
-    def __init__(self, machine: type) -> None:
-        super().__init__()
-        self.machine = machine
-
-
 class _PlainTest(_Scope):
     """A test that calls procedures itself. What it changes between them is its own business."""
 
     def __init__(self, before_patches: Variables) -> None:
-        super().__init__()
+        super().__init__(None)
         self._before_patches = before_patches
 
     def _begin_again(self, state: ModuleState, start: Savepoint) -> None:
         state.adopt_changes()
 
     def _restore(self, state: ModuleState, start: Savepoint) -> None:
-        """If a procedure has assigned what a patch then restores, the end of that goes unseen."""
+        # If a procedure has assigned what a patch then restores, the end of that goes unseen.
         state.watch_added({})
         state.adopt_changes()
         for holder, saved in start.contents.items():
@@ -104,7 +95,7 @@ def _entering(scope: _Scope) -> Iterator[None]:
 
 def fresh_runs(machine: type) -> AbstractContextManager[None]:
     """Let each instance of a machine that the block constructs find the modules as the first."""
-    return _entering(_Search(machine))
+    return _entering(_Scope(machine))
 
 
 def undoing_procedures(before_patches: Variables | None = None) -> AbstractContextManager[None]:
@@ -113,7 +104,7 @@ def undoing_procedures(before_patches: Variables | None = None) -> AbstractConte
 
 
 def present_variables() -> Variables:
-    """Return those of the environment and of the user's modules, which a test may yet patch."""
+    """Return the variables of the environment and the user's modules, which a test may patch."""
     variables = {id(os.environ): dict(getattr(os.environ, "_data", {}))}
     for module in list(sys.modules.values()):
         if type(module) is ModuleType and is_users_file(module.__dict__.get("__file__") or "<"):

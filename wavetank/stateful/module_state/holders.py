@@ -9,7 +9,7 @@ from collections import OrderedDict, deque
 from collections.abc import Iterable, Iterator
 from operator import is_
 from types import FunctionType, GetSetDescriptorType, MemberDescriptorType, ModuleType
-from typing import Any, ClassVar, NamedTuple
+from typing import Any, ClassVar, NamedTuple, override
 
 from wavetank.stateful.module_state.bodies import swap_bodies
 from wavetank.stateful.module_state.references import module_of_class
@@ -49,22 +49,22 @@ class Holder:
         self.is_busy = self.has_plain_values
 
     def read(self) -> Contents:
-        """Return its present contents."""
+        """Return the target's present contents."""
         return ()
 
     def write(self, contents: Any) -> None:
-        """Replace its contents."""
+        """Replace the target's contents."""
 
     def containers(self) -> tuple[object, ...]:
-        """Return the objects whose referents change with its contents."""
+        """Return the objects whose referents change with the target's contents."""
         return (self.target,)
 
     def members(self) -> Iterable[object]:
-        """Return the objects that it holds."""
+        """Return the objects that the target holds."""
         return self.contents.values() if isinstance(self.contents, dict) else self.contents
 
     def update(self) -> Contents | None:
-        """Read it again. Return its previous contents if they differ."""
+        """Read the target again. Return the previous contents if they differ."""
         previous = self.contents
         present = self.read()
         if present == previous if self.has_plain_values else _are_same(previous, present):
@@ -74,7 +74,7 @@ class Holder:
         return previous
 
     def with_change(self, saved: Any, previous: Any) -> Contents:
-        """Return other contents with the change from the ``previous`` to its present ones."""
+        """Return ``saved`` contents with the change from the ``previous`` to the present ones."""
         if self.has_plain_values:
             return self.contents
         if isinstance(self.contents, dict):
@@ -110,7 +110,7 @@ class IterableHolder(Holder):
     base: ClassVar[type]
 
     def take_body(self) -> object | None:
-        """Empty it, and return a collection with its former memory, if that is possible."""
+        """Empty the target, and return a collection with its former memory, if that is possible."""
         spare = self._new_empty()
         self.put_body(spare)
         return spare
@@ -129,17 +129,17 @@ class DictHolder(IterableHolder):
     __slots__ = ()
     base = dict
 
+    @override
     def read(self) -> Contents:
-        """Return its items."""
         return dict(dict.items(self.target))
 
+    @override
     def write(self, contents: Any) -> None:
-        """Replace its items."""
         dict.clear(self.target)
         dict.update(self.target, contents)
 
     def take_body(self) -> object | None:
-        """The last word of an instance's ``__dict__`` points to values that belong elsewhere."""
+        """Refuse an instance's ``__dict__``, whose last word points to values kept elsewhere."""
         last = id(self.target) + dict.__basicsize__ - ctypes.sizeof(ctypes.c_void_p)
         return None if ctypes.c_void_p.from_address(last).value else super().take_body()
 
@@ -150,13 +150,13 @@ class OrderedDictHolder(IterableHolder):
     __slots__ = ()
     base = OrderedDict
 
+    @override
     def read(self) -> Contents:
-        """Return its items."""
         keys = OrderedDict.__iter__(self.target)
         return {key: dict.__getitem__(self.target, key) for key in keys}
 
+    @override
     def write(self, contents: Any) -> None:
-        """Replace its items."""
         OrderedDict.clear(self.target)
         for key, value in contents.items():
             OrderedDict.__setitem__(self.target, key, value)
@@ -167,12 +167,12 @@ class ListHolder(Holder):
 
     __slots__ = ()
 
+    @override
     def read(self) -> Contents:
-        """Return its items."""
         return tuple(list.__iter__(self.target))
 
+    @override
     def write(self, contents: Any) -> None:
-        """Replace its items."""
         list.__setitem__(self.target, slice(None), contents)
 
 
@@ -182,12 +182,12 @@ class DequeHolder(IterableHolder):
     __slots__ = ()
     base = deque
 
+    @override
     def read(self) -> Contents:
-        """Return its items."""
         return tuple(deque.__iter__(self.target))
 
+    @override
     def write(self, contents: Any) -> None:
-        """Replace its items."""
         deque.clear(self.target)
         deque.extend(self.target, contents)
 
@@ -206,13 +206,13 @@ class SetHolder(IterableHolder):
         super().__init__(target)
 
     def read(self) -> Contents:
-        """Return its items, in the order in which they were written if they have not changed."""
+        """Return the set's items, in the order of the last write if they have not changed."""
         items = tuple(set.__iter__(self.target))
         written, resulting = self._written
         return written if _are_same(items, resulting) else items
 
+    @override
     def write(self, contents: Any) -> None:
-        """Replace its items."""
         set.clear(self.target)
         set.update(self.target, contents)
         self._written = contents, tuple(set.__iter__(self.target))
@@ -229,14 +229,14 @@ class AttributeHolder(Holder):
         return attributes
 
     def _layout(self) -> _Layout:
-        """Finding it takes longer than reading the attributes."""
+        # Finding the layout takes longer than reading the attributes.
         layout = getattr(self, "_known_layout", None)
         if layout is None or layout.cls is not type(self.target):
             layout = self._known_layout = _layout_of(type(self.target))
         return layout
 
     def read(self) -> Contents:
-        """Return its attributes by name, and its slots by their descriptors."""
+        """Return the instance's attributes by name, and its slots by their descriptors."""
         contents: dict[Any, Any] = dict(self._dict())
         for slot in self._layout().slots:
             try:  # noqa: SIM105  (`suppress` would double the time of a look)
@@ -246,7 +246,7 @@ class AttributeHolder(Holder):
         return contents
 
     def write(self, contents: Any) -> None:
-        """Change those that differ, since a real thread may be reading the others."""
+        """Assign only the attributes that differ, since a real thread may be reading the others."""
         present = self.read()
         assert isinstance(present, dict)
         for name, value in changed_items(present, contents).items():
@@ -263,7 +263,7 @@ class AttributeHolder(Holder):
             self._dict()[name] = value
 
     def containers(self) -> tuple[object, ...]:
-        """An instance holds the values of its ``__dict__`` itself."""
+        """Return the instance too, since it holds the values of its ``__dict__`` itself."""
         return self.target, self._dict()
 
 
@@ -276,7 +276,7 @@ class _Layout(NamedTuple):
 
 
 def _layout_of(cls: type) -> _Layout:
-    """A proxy may define ``__dict__`` as a property, which this skips."""
+    # A proxy may define `__dict__` as a property, which is skipped here.
     namespaces = [vars(each) for each in cls.__mro__]
     descriptors = (each.get("__dict__") for each in namespaces)
     native = (e for e in descriptors if type(e) in (GetSetDescriptorType, MemberDescriptorType))
@@ -295,7 +295,7 @@ class VariableHolder(AttributeHolder):
         self._values = Referents()
 
     def update(self) -> Contents | None:
-        """Compare many of them in bulk first. A library's module may have a thousand."""
+        """Compare many variables in bulk first. A library's module may have a thousand."""
         is_large = self.is_busy and len(self.contents) >= _MANY_VARIABLES
         if not is_large:
             self._values.clear()
@@ -319,24 +319,24 @@ class VariableHolder(AttributeHolder):
         is_lazy = type(self.target) is ModuleType and "__getattr__" in vars(self.target)
         return is_lazy and _is_imported_class(name, value, self.target)
 
+    @override
     def read(self) -> Contents:
-        """Return them by name."""
         return dict(self._dict())
 
     def variables(self) -> Iterator[tuple[str, object]]:
-        """Yield those that belong to the program."""
+        """Yield the variables that belong to the program."""
         assert isinstance(self.contents, dict)
         items = self.contents.items()
         return (
             each for each in items if type(each[1]) is FunctionType or not _is_reserved(each[0])
         )
 
+    @override
     def members(self) -> Iterable[object]:
-        """Return their values."""
         return (value for _, value in self.variables())
 
     def _assign(self, name: Any, value: object) -> None:
-        """A module that has been imported stays so, and Python binds its name only once."""
+        # A module that has been imported stays so, and Python binds its name only once.
         is_import = value is ABSENT and self._is_set_once(name, self._dict()[name])
         if not (is_import or _is_reserved(name)):
             super()._assign(name, value)
@@ -360,13 +360,13 @@ class ClassHolder(VariableHolder):
         else:
             type.__setattr__(self.target, name, value)
 
+    @override
     def containers(self) -> tuple[object, ...]:
-        """Return its namespace."""
         return (self._dict(),)
 
 
 def _is_imported_class(name: object, value: Any, importer: ModuleType) -> bool:
-    """Return whether it is a class that another module defines under this name."""
+    """Return whether a value is a class that another module defines under this name."""
     if not issubclass(type(value), type):
         return False
     home = sys.modules.get(module_of_class(value))
@@ -374,7 +374,7 @@ def _is_imported_class(name: object, value: Any, importer: ModuleType) -> bool:
 
 
 def _is_reserved(name: object) -> bool:
-    """A private name such as ``__count`` is the program's."""
+    # A private name such as `__count` is the program's.
     if not isinstance(name, str) or not name.startswith(_RESERVED_NAMES):
         return False
     return name.endswith("__") or not name.startswith("__")
@@ -385,12 +385,12 @@ class CellHolder(Holder):
 
     __slots__ = ()
 
+    @override
     def read(self) -> Contents:
-        """Return its value, if it has one."""
         return tuple(gc.get_referents(self.target))
 
+    @override
     def write(self, contents: Any) -> None:
-        """Assign it."""
         if contents:
             self.target.cell_contents = contents[0]
         else:

@@ -37,11 +37,11 @@ class OwnModules(Holder):
     __slots__ = ()
 
     def read(self) -> Contents:
-        """Return them by name."""
+        """Return the modules by name."""
         return {name: sys.modules[name] for name in self.target if name in sys.modules}
 
     def write(self, contents: Any) -> None:
-        """Make them the imported ones, also for their packages."""
+        """Make these modules the imported ones, also for their packages."""
         assert isinstance(self.contents, dict)
         for name, module in changed_items(self.contents, contents).items():
             package, _, own_name = name.rpartition(".")
@@ -55,7 +55,7 @@ class OwnModules(Holder):
 
 
 class Imports:
-    """Reports them to the ``state``. A procedure sets ``watch_identity`` while it has clients."""
+    """Reports imports to the ``state``. A procedure with clients sets ``watch_identity``."""
 
     def __init__(self, state: ModuleState) -> None:
         self.own = OwnModules({})
@@ -74,7 +74,7 @@ class Imports:
         return {*self.own.target, *(self._users if self.watch_identity else ())}
 
     def patch(self, patches: Patches) -> None:
-        """None of these functions is on the stack while the module runs."""
+        """Watch each import, through functions that are off the stack while the module runs."""
         patches.call_before(_IMPORT_SYSTEM, "module_from_spec", self._begin)
         for manager in _LOCK_MANAGERS:
             patches.call_before(vars(_IMPORT_SYSTEM)[manager], "__exit__", self._end)

@@ -13,7 +13,7 @@ from _thread import LockType, RLock, allocate_lock
 from functools import cache, lru_cache
 from itertools import count
 from random import Random
-from typing import Any
+from typing import Any, override
 
 from wavetank.core.errors import InternalError
 from wavetank.core.interception.thread_state import real_thread_id
@@ -73,14 +73,14 @@ class CacheHolder(Holder):
         super().__init__(target)
 
     def read(self) -> Contents:
-        """Return its results by their keys."""
+        """Return the cached results by their keys."""
         if self._fields.maxsize < 0:
             return dict(self._entries)
         links = list(self._entries.items())
         return {key: _Link.from_address(id(link)).result for key, link in links}
 
     def write(self, contents: Any) -> None:
-        """Fill it by calls. Without ``typed``, the arguments of a call are its key."""
+        """Fill the cache by calls. Without ``typed``, the arguments of a call are its key."""
         self.target.cache_clear()
         fields = self._fields
         function = fields.function
@@ -112,16 +112,16 @@ class CountHolder(Holder):
 
     @staticmethod
     def fits(counter: object) -> bool:
-        """Return whether it has no other step."""
+        """Return whether a counter yields consecutive integers."""
         _check_structures()
         return bool(_Count.from_address(id(counter)).next != sys.maxsize)
 
+    @override
     def read(self) -> Contents:
-        """Return its next number."""
         return (_Count.from_address(id(self.target)).next,)
 
+    @override
     def write(self, contents: Any) -> None:
-        """Set that."""
         _Count.from_address(id(self.target)).next = contents[0]
 
 
@@ -131,12 +131,12 @@ class RandomHolder(Holder):
     __slots__ = ()
     has_plain_values = True
 
+    @override
     def read(self) -> Contents:
-        """Return its state."""
         return Random.getstate(self.target)
 
+    @override
     def write(self, contents: Any) -> None:
-        """Set that."""
         Random.setstate(self.target, contents)
 
 
@@ -146,12 +146,12 @@ class BytesHolder(Holder):
     __slots__ = ()
     has_plain_values = True
 
+    @override
     def read(self) -> Contents:
-        """Return its bytes."""
         return (bytes(self.target),)
 
+    @override
     def write(self, contents: Any) -> None:
-        """Replace them."""
         self.target[:] = contents[0]
 
 
@@ -161,12 +161,12 @@ class SimpleQueueHolder(Holder):
     __slots__ = ()
     is_separable = False
 
+    @override
     def read(self) -> Contents:
-        """Return its items."""
         return tuple(e for e in gc.get_referents(self.target) if e is not type(self.target))
 
+    @override
     def write(self, contents: Any) -> None:
-        """Replace them."""
         while not self.target.empty():
             self.target.get_nowait()
         for each in contents:
@@ -182,7 +182,7 @@ class IteratorHolder(Holder):
     has_plain_values = True
 
     def read(self) -> Contents:
-        """Return its fields, and the identities of what it refers to."""
+        """Return the iterator's fields, and the identities of what it refers to."""
         size = type(self.target).__basicsize__ - object.__basicsize__
         fields = ctypes.string_at(id(self.target) + object.__basicsize__, size)
         return fields, *map(id, gc.get_referents(self.target))
@@ -202,7 +202,7 @@ class LocalHolder(DictHolder):
         self.update()
 
     def update(self) -> Contents | None:
-        """A client may have imported its module."""
+        """Find the real thread's values first, since a client may have imported the module."""
         if not self._is_known and threading.get_ident() == real_thread_id():
             self._is_known = True
             self.target = threading.local.__getattribute__(self._local, "__dict__")
@@ -218,13 +218,13 @@ class LoopHolder(Holder):
     is_separable = False
     has_plain_values = True
 
+    @override
     def read(self) -> Contents:
-        """Return whether it runs."""
         return (self.target.is_running(),)
 
 
 class LockHolder(Holder):
-    """A lock. A client uses a twin of it."""
+    """A lock. Each client uses a twin of the lock instead."""
 
     __slots__ = ()
 
@@ -239,7 +239,7 @@ class PoolHolder(Holder):
     __slots__ = ()
 
     def containers(self) -> tuple[object, ...]:
-        """It has no contents to compare."""
+        """Return nothing, since a pool has no contents to compare."""
         return ()
 
 

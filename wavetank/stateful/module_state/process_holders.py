@@ -7,7 +7,7 @@ import os
 import sys
 from contextlib import suppress
 from operator import attrgetter
-from typing import Any
+from typing import Any, override
 
 from wavetank.stateful.module_state.holders import ABSENT, Contents, Holder, changed_items
 
@@ -26,11 +26,11 @@ class EnvironmentHolder(Holder):
         return dict(self.target._data)
 
     def update(self) -> Contents | None:
-        """Equality is enough for bytes, and much faster."""
+        """Compare by equality, which is enough for bytes, and much faster."""
         return None if self.target._data == self.contents else super().update()
 
     def write(self, contents: Any) -> None:
-        """Set them for child processes too."""
+        """Set the variables, for child processes too."""
         environment = self.target
         for key, value in changed_items(environment._data, contents).items():
             if value is ABSENT:
@@ -38,8 +38,8 @@ class EnvironmentHolder(Holder):
             else:
                 environment[environment.decodekey(key)] = environment.decodevalue(value)
 
+    @override
     def containers(self) -> tuple[object, ...]:
-        """Return the ``dict`` behind it."""
         return (self.target._data,)
 
 
@@ -50,14 +50,14 @@ class FolderHolder(Holder):
     has_plain_values = True
 
     def read(self) -> Contents:
-        """Return its path, unless it has been deleted."""
+        """Return the directory's path, unless the directory has been deleted."""
         try:
             return (os.getcwd(),)  # noqa: PTH109
         except OSError:
             return ()
 
     def write(self, contents: Any) -> None:
-        """Change to it, if it still exists."""
+        """Change to the directory, if it still exists."""
         with suppress(OSError, IndexError):
             os.chdir(contents[0])
 
@@ -76,7 +76,7 @@ class LoggingHolder(Holder):
         return super().update()
 
     def read(self) -> Contents:
-        """Return that of each logger which has any."""
+        """Return the configuration of each logger that has any."""
         self._known: list[Any] = [*logging.root.manager.loggerDict.values()]
         loggers = (each for each in self._known if type(each) is not logging.PlaceHolder)
         self._loggers = [logging.root, *loggers]
@@ -91,7 +91,7 @@ class LoggingHolder(Holder):
         }
 
     def write(self, contents: Any) -> None:
-        """Configure those that differ."""
+        """Configure the loggers that differ."""
         assert isinstance(self.contents, dict)
         for logger in self.contents.keys() | contents.keys():
             wanted = contents.get(logger, _UNCONFIGURED)
@@ -115,10 +115,10 @@ class ArgumentsHolder(Holder):
     __slots__ = ()
     has_plain_values = True
 
+    @override
     def read(self) -> Contents:
-        """Return them."""
         return tuple(sys.argv)
 
+    @override
     def write(self, contents: Any) -> None:
-        """Replace them."""
         sys.argv[:] = contents

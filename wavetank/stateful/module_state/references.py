@@ -97,7 +97,7 @@ class ResourceSearch:
         self._unused: dict[int, object] = {}
 
     def is_in_use(self, value: object) -> bool:
-        """Return whether it holds a thread, a connection or a lock that somebody waits for."""
+        """Return whether a value holds a thread, a connection or a lock that somebody waits for."""
         seen = {}
         for each in reachable([value], is_excluded=lambda other: id(other) in self._unused):
             if _is_resource(each):
@@ -134,7 +134,7 @@ class TaskSearch:
         self._without_task: dict[int, object] = {}
 
     def finds_task_in(self, value: object) -> bool:
-        """Return whether it holds a started thread that is no real one, or a pending task."""
+        """Return whether a value holds a started thread that is no real one, or a pending task."""
         if id(value) in self._without_task:
             return False
         seen = {}

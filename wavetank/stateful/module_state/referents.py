@@ -13,7 +13,7 @@ _OFFSET_OF_ITEMS = list.__basicsize__ - 2 * _POINTER_SIZE
 
 
 class Referents:
-    """Those of the last comparison. It keeps them, so that no other object gets their addresses."""
+    """The referents at the last comparison. Keeping them keeps their addresses from reuse."""
 
     def __init__(self) -> None:
         self._objects: list[object] = []
@@ -23,12 +23,12 @@ class Referents:
         return len(self._objects)
 
     def clear(self) -> None:
-        """Forget them."""
+        """Forget the referents."""
         self._objects = []
         self._addresses = b""
 
     def update(self, containers: Sequence[object]) -> bool:
-        """Read those of some containers, and return whether they differ."""
+        """Read the referents of some containers, and return whether they have changed."""
         objects = gc.get_referents(*containers)
         items = ctypes.c_void_p.from_address(id(objects) + _OFFSET_OF_ITEMS)
         addresses = ctypes.string_at(items, len(objects) * _POINTER_SIZE)

@@ -21,19 +21,19 @@ _GO_BETWEENS = (
     "_pytest.python",
     "pluggy.",
 )
-"""These modules act for their callers."""
+"""The modules that act for their callers."""
 
 
 class NotSimulated(BadInput):
     """The user's code needs something that wavetank cannot simulate. That is no counterexample."""
 
 
-def is_called_by_user(caller: FrameType, *, default: bool = False) -> bool:
+def is_called_by_user(caller: FrameType) -> bool:
     """Return whether the frame is the user's code, or a library that the user's code has called.
 
     A module of wavetank that calls the user's functions, which may be those of a library, says so
-    with the variable ``CALLS_USERS_FUNCTIONS``. ``subprocess`` waits for a real process. The
-    ``default`` is for a thread that has only the frames of libraries, such as a pool's worker.
+    with the variable ``CALLS_USERS_FUNCTIONS``. ``subprocess`` waits for a real process. A
+    thread that has only the frames of libraries, such as a pool's worker, is not the user's.
     """
     frame: FrameType | None = caller
     while frame is not None:
@@ -43,7 +43,7 @@ def is_called_by_user(caller: FrameType, *, default: bool = False) -> bool:
         if kind is not _Code.LIBRARY:
             return kind is _Code.USER
         frame = frame.f_back
-    return default
+    return False
 
 
 def is_called_by_wavetank(caller: FrameType) -> bool:

@@ -31,7 +31,7 @@ class RunPhase(IntEnum):
     """The faults have stopped, and the system must converge."""
 
     NOT_RECOVERED = auto()
-    """It did not converge: a liveness invariant is violated."""
+    """The system has not converged: a liveness invariant is violated."""
 
     TEARDOWN = auto()
     """``teardown`` has been called on the converged system."""

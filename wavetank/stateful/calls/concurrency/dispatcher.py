@@ -16,7 +16,6 @@ A successor that is not ready loses its privilege.
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from math import inf
 from typing import TYPE_CHECKING
 
@@ -26,7 +25,6 @@ from wavetank.stateful.calls.processes.processes import Process
 from wavetank.stateful.calls.processes.signals import ring_alarm
 
 if TYPE_CHECKING:
-    from wavetank.stateful.calls.concurrency.runtime import Runtime
     from wavetank.stateful.calls.concurrency.scheduler import Scheduler
     from wavetank.stateful.execution.simulated_time import SimulatedTime
 
@@ -35,24 +33,13 @@ TIMEOUT_DELAY = 2**-10
 
 
 class Dispatcher:
-    """Chooses among the tasks in the ``queue`` of a ``scheduler``.
+    """Chooses among the tasks in the ``queue`` of a ``scheduler``."""
 
-    ``has_time_left`` returns whether the procedure has a ``within`` that will end it.
-    """
-
-    def __init__(
-        self,
-        scheduler: Scheduler,
-        queue: list[Task],
-        runtime: Runtime,
-        time: SimulatedTime,
-        has_time_left: Callable[[], bool],
-    ) -> None:
+    def __init__(self, scheduler: Scheduler, queue: list[Task], time: SimulatedTime) -> None:
         self._scheduler = scheduler
         self._queue = queue
-        self._runtime = runtime
+        self._runtime = scheduler.runtime
         self._time = time
-        self._has_time_left = has_time_left
         self._successor: Task | None = None
         self._looking: Task | None = None
         self._switched_from: Task | None = None
@@ -161,7 +148,7 @@ class Dispatcher:
             return
         limit = time.now + watchdog.longest_quiet_wait()
         has_woken = self.waits_on_model() and time.step_until(self._has_one_woken, limit)
-        has_time_left = not has_woken and self.waits_on_model() and self._has_time_left()
+        has_time_left = not has_woken and self.waits_on_model() and watchdog.has_time_left()
         goes_on = has_woken or has_time_left or watchdog.may_cluster_end_wait()
         if not (goes_on or workers.answer(self._wake_from_outside)):
             raise deadlock_error(self._queue, self._runtime.processes.stale_variables)

@@ -42,7 +42,7 @@ class _LateFinalizerFilter:
 
 
 def silence_late_finalizers(patches_of_test: Patches) -> None:
-    """Do so until the test ends, and run the remaining ones then."""
+    """Drop the errors of late finalizers until the test ends, and run the remaining ones then."""
     if not isinstance(sys.unraisablehook, _LateFinalizerFilter):
         patches_of_test.set(sys, unraisablehook=_LateFinalizerFilter())
         patches_of_test.callback(OLDER_HEAP.collect_newer)

@@ -26,7 +26,7 @@ class LiveLease(NamedTuple):
     renewed: int = 0
 
     def continues(self, earlier: LiveLease) -> bool:
-        """Return whether it is the earlier lease, and has been kept alive."""
+        """Return whether this lease is the earlier one, and has been kept alive."""
         is_same = (self.name, self.holder) == (earlier.name, earlier.holder)
         return is_same and (bool(self.id) or self.renewed != earlier.renewed)
 
@@ -40,7 +40,7 @@ def live_leases(execution: Execution[Any]) -> list[LiveLease]:
 def expired_leases(
     execution: Execution[Any], earlier: list[LiveLease], seconds: float
 ) -> list[LiveLease]:
-    """Return those of the ``earlier`` leases that have run out in the ``seconds`` since then."""
+    """Return the ``earlier`` leases that have run out in the ``seconds`` since then."""
     live = live_leases(execution)
     due = (each for each in earlier if each.left <= seconds)
     return [each for each in due if not any(later.continues(each) for later in live)]

@@ -44,12 +44,12 @@ class LeftTasks:
 
 
 def close_coroutine_of(task: asyncio.Task[Any]) -> None:
-    """Close it in the task's context, and ignore what it raises."""
+    """Close a task's coroutine in the task's context, and ignore what it raises."""
     task.get_context().run(_close, task.get_coro())
 
 
 def _close(coroutine: Any) -> None:
-    """Each ``await`` in a ``finally`` block makes ``close`` raise, and suspends it again."""
+    # Each `await` in a `finally` block makes `close` raise, and suspends it again.
     for _ in range(MAX_CALLS_WHILE_UNWINDING):
         try:
             coroutine.close()

@@ -73,7 +73,7 @@ def _function_name(frames: Sequence[FrameType]) -> str:
 
 
 def _is_wrapper(code: CodeType) -> bool:
-    """It is a closure that takes ``*args`` and ``**kwargs``."""
+    """Return whether a function is a closure that takes ``*args`` and ``**kwargs``."""
     return bool(code.co_freevars and code.co_flags & CO_VARARGS and code.co_flags & CO_VARKEYWORDS)
 
 

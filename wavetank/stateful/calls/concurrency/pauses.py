@@ -27,10 +27,11 @@ NOTICE_SECONDS = 2
 
 
 class Pauses:
-    """``limit`` is the argument ``pause``. ``active`` has the absences that are not over."""
+    """Times the absences. ``limit`` is the argument ``pause``; ``active`` has the ongoing ones."""
 
     def __init__(self, execution: Execution[Any], log: ClientLog, limit: float | None) -> None:
         self._execution = execution
+        self._time = execution.time
         self._log = log
         self._limit = limit
         self._leases: dict[Absence, list[LiveLease]] = {}
@@ -53,7 +54,7 @@ class Pauses:
     def note_network_use(self, client: int) -> None:
         """Record that a client needs the network, which a longer cut-off would still deny it."""
         for each in self._log.cut_offs:
-            if each.client == client and each.end <= self._execution.time.now:
+            if each.client == client and each.end <= self._time.now:
                 each.is_end_noticed = True
 
     def longest_possible(self, *, is_renewal: bool) -> float | None:
@@ -62,7 +63,7 @@ class Pauses:
             return self._limit
         active = self._active_by(Interruption.PAUSE)
         is_shared = is_renewal and len(self._log.pauses) == len(active) == 1
-        return active[0].end - self._execution.time.now if is_shared else 0
+        return active[0].end - self._time.now if is_shared else 0
 
     def allowed(self, seconds: float) -> float:
         """Return the length of a planned pause. A trace may be older than the argument."""
@@ -70,7 +71,7 @@ class Pauses:
 
     def begin(self, event: Interruption, client: int, seconds: float) -> Absence:
         """Pause a client, or cut it off."""
-        now = self._execution.time.now
+        now = self._time.now
         absence = Absence(event, client, now, now + seconds, self._execution.state)
         self._leases[absence] = live_leases(self._execution)
         self._log.absences.append(absence)
@@ -84,9 +85,11 @@ class Pauses:
             leases[:] = [each for each in leases if each.id != lease]
 
     def note_call_of(self, client: int) -> None:
-        """Record the leases that a client has lost since its pause, by not renewing them."""
+        """Record the live leases' lengths, and which leases a client has lost since its pause."""
+        for each in live_leases(self._execution):
+            self._log.note_duration(each.seconds)
         for pause in [each for each in self._endangered if each.client == client]:
-            seconds = self._execution.time.clock - int(pause.end)
+            seconds = self._time.clock - int(pause.end)
             for each in expired_leases(self._execution, self._endangered[pause], seconds):
                 self._endangered[pause].remove(each)
                 pause.note_late_expiry(each.name)
@@ -94,17 +97,17 @@ class Pauses:
     def note_point(self, line: Hashable) -> None:
         """Record that a client is at a switch point."""
         for each in self.active:
-            each.note_activity(line, self._execution.time.now)
+            each.note_activity(line, self._time.now)
 
     def note_timeout(self, call: CallRecord) -> None:
         """Record that a client's wait has lasted until its deadline."""
         for each in self._log.pauses:
-            if each.client != call.client and self._execution.time.now <= each.end:
+            if each.client != call.client and self._time.now <= each.end:
                 each.waits.setdefault(call.stack, call)
 
     def end_due(self) -> list[int]:
         """End the absences that are over. Return the clients whose pauses have ended."""
-        now = self._execution.time.now
+        now = self._time.now
         pauses = self._active_by(Interruption.PAUSE)
         if pauses and self._limit is None and self._is_too_costly(pauses[0]):
             for each in pauses:
@@ -114,7 +117,7 @@ class Pauses:
         return [each.client for each in pauses if each not in self.active]
 
     def end_all(self) -> None:
-        """End them all, since the run has ended."""
+        """End all absences, since the run has ended."""
         for each in tuple(self.active):
             self._end(each)
 
@@ -122,13 +125,13 @@ class Pauses:
         if pause.calls < MAX_POINTS_IN_PAUSE:
             return False
         longest = max((each.seconds for each in self._leases[pause]), default=0)
-        return pause.start + longest + NOTICE_SECONDS <= self._execution.time.now < pause.end
+        return pause.start + longest + NOTICE_SECONDS <= self._time.now < pause.end
 
     def _end(self, absence: Absence) -> None:
         self.active.remove(absence)
-        seconds = self._execution.time.clock - int(absence.start)
+        seconds = self._time.clock - int(absence.start)
         expired = expired_leases(self._execution, self._leases[absence], seconds)
         own = [each for each in expired if self._owners.get(each.id) == absence.client]
-        absence.note_end(self._execution.time.now, tuple(each.name for each in own or expired))
+        absence.note_end(self._time.now, tuple(each.name for each in own or expired))
         live = live_leases(self._execution)
         self._endangered[absence] = [e for e in live if self._owners.get(e.id) == absence.client]

@@ -54,7 +54,7 @@ class ClientEnd(BufferedConnection):
     def close(self) -> None:
         """Close the connection."""
         if not (self.is_closed or self.has_ended) and self._task is not None:
-            self._runtime.note_close(self._task)
+            self._runtime.timeouts.note_close(self._task)
         self.is_closed = True
 
     def end(self) -> None:
@@ -63,7 +63,7 @@ class ClientEnd(BufferedConnection):
         del self._runtime, self._serve, self._task
 
     def _run_server(self) -> None:
-        """A server answers any request, and runs no code of the user's except the checks."""
+        # A server answers any request, and runs no code of the user's except the checks.
         __tracebackhide__ = True
         execution = present_execution()
         task = self._task

@@ -19,7 +19,7 @@ PAUSES = (0.001, 0.01, 0.1, 0.4, 0.5)
 
 
 class UnansweredLines(set[SourceLine]):
-    """The user's lines at which a task has waited that long in vain. A test does so only once."""
+    """The user's lines at which a task has waited for all ``PAUSES`` in vain, once a test."""
 
 
 class RealWorkers:

@@ -8,12 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection
 from typing import TYPE_CHECKING, Any, NoReturn
 
-from wavetank.core.interception.host_names import (
-    LOOPBACK,
-    HostNames,
-    known_address,
-    normal_address,
-)
+from wavetank.core.interception.host_names import LOOPBACK, HostNames, known_address, normal_address
 from wavetank.stateful.calls.concurrency.peers import ClientEnd, Peer
 
 if TYPE_CHECKING:

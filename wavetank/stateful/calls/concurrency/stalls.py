@@ -28,7 +28,7 @@ bursts of requests does not spin.
 """
 
 FIRST_SPIN_SECONDS = 2**-10
-"""The time that it then takes. That doubles up to a second."""
+"""The seconds that the line then takes. They double up to one second."""
 
 MAX_IDLE_CALLS = 200
 """Most calls without a new result, in ``while`` loops that neither count nor see the clock."""
@@ -51,7 +51,7 @@ MIN_QUIET_TURNS = 100
 """Tasks that block, and make no new call for this time and this many turns, never finish."""
 
 MAX_FAST_TURNS = 5_000
-"""That number of turns after ``MIN_STALL_SECONDS``."""
+"""Most turns without a new call once ``MIN_STALL_SECONDS`` have passed."""
 
 
 def clients_among(tasks: Iterable[Task]) -> list[Task]:
@@ -65,7 +65,8 @@ def deadlock_error(tasks: Sequence[Task], stale_variables: Sequence[object]) -> 
     returned = [each.client for each in clients if each.has_ended]
     threads = [each for each in tasks if each.kind is TaskKind.THREAD and each.client in returned]
     blocked = (each for each in (*clients, *threads) if each.wait)
-    waits = ", and ".join(f"{e.name} blocks forever at {e.describe_line()}" for e in blocked)
+    lines = (f"{e.name} blocks forever at {e.suspended_line().position()}" for e in blocked)
+    waits = ", and ".join(lines)
     if stale_variables:
         return NotSimulated(
             f"the test is undecided: {waits}; the likely cause is state in a module: "
@@ -77,10 +78,6 @@ def deadlock_error(tasks: Sequence[Task], stale_variables: Sequence[object]) -> 
     return AssertionError(f"it never finishes: {waits}")
 
 
-def _spin_seconds(excess: int) -> float:
-    return min(FIRST_SPIN_SECONDS * 2.0 ** min(excess - 1, 10), 1) if excess > 0 else 0
-
-
 @define
 class _Spin:
     """What a task has repeated since it last waited. Time up to ``until`` is no wait of its own."""
@@ -88,6 +85,12 @@ class _Spin:
     until: float
     free_equal_calls: int = FREE_EQUAL_CALLS
     counts: Counter[Hashable] = Factory(Counter)
+
+    def slow_down(self, excess: int, now: float) -> float:
+        """Return the seconds that the task loses for that many repetitions beyond the free ones."""
+        seconds = min(FIRST_SPIN_SECONDS * 2.0 ** min(excess - 1, 10), 1) if excess > 0 else 0
+        self.until = max(self.until, now + seconds)
+        return seconds
 
 
 class SpinDetector:
@@ -118,25 +121,19 @@ class SpinDetector:
         outcome = call.stack, str(call), call.result
         counts.update((outcome, call.stack))
         excess = max(counts[outcome] - spin.free_equal_calls, counts[call.stack] // FREE_CALLS - 1)
-        return self._slow_down(spin, excess, now)
+        return spin.slow_down(excess, now)
 
     def seconds_for_poll(self, task: Task, now: float) -> float:
         """Count a wait that could end at once, and return the time that it takes."""
         spin = self._spin_of(task, now)
         spin.counts["polls"] += 1
         batches, rest = divmod(spin.counts["polls"], FREE_POLLS)
-        return 0 if rest else self._slow_down(spin, batches, now)
+        return 0 if rest else spin.slow_down(batches, now)
 
     def _spin_of(self, task: Task, now: float) -> _Spin:
         spin = self._spins.get(task) or _Spin(self._began)
         self._spins[task] = _Spin(now, FREE_CALLS) if now > spin.until else spin
         return self._spins[task]
-
-    @staticmethod
-    def _slow_down(spin: _Spin, excess: int, now: float) -> float:
-        seconds = _spin_seconds(excess)
-        spin.until = max(spin.until, now + seconds)
-        return seconds
 
 
 class StallDetector:
@@ -156,15 +153,12 @@ class StallDetector:
         self._repeats: defaultdict[Task, Counter[Hashable]] = defaultdict(Counter)
         self._turns: Counter[Task] = Counter()
         self._progress_at = now
-        self._note_news(now)
+        self.note_news(now)
 
-    def _note_news(self, now: float) -> None:
+    def note_news(self, now: float) -> None:
+        """Record that a client has got a new result, or has seen the clock."""
         self._idle_calls = 0
         self._news_at = now
-
-    def note_clock_read(self, now: float) -> None:
-        """Record that a client can see time pass."""
-        self._note_news(now)
 
     def note_call(self, task: Task, call: CallRecord, counters: Hashable, now: float) -> None:
         """Count a call that has returned. ``counters`` are the task's numbers."""
@@ -181,7 +175,7 @@ class StallDetector:
         self._idle_calls += 1
         if (result := (task, call.stack, call.result, counters)) not in self._results:
             self._results.add(result)
-            self._note_news(now)
+            self.note_news(now)
 
     def quiet_seconds(self, now: float) -> float:
         """Return the time since the last new call."""
@@ -217,7 +211,8 @@ class StallDetector:
     ) -> bool:
         """Return whether the clients among these tasks only repeat their ``calls``."""
         functions = [e for e in tasks if e.kind not in (TaskKind.THREAD, TaskKind.CONNECTION)]
-        if not all(self._is_repeating(each, calls.get(each)) for each in functions):
+        are_repeating = all(e in calls and (e, calls[e].stack) in self._lines for e in functions)
+        if not are_repeating:
             return False
         clients = clients_among(tasks)
         return self._is_endless(clients, now) or (
@@ -226,17 +221,13 @@ class StallDetector:
             and all(is_in_while_loop(each.present_frames(caller)) for each in functions)
         )
 
-    def _is_repeating(self, task: Task, call: CallRecord | None) -> bool:
-        """Return whether a task has made its present call before."""
-        return call is not None and (task, call.stack) in self._lines
-
     def _is_idle(self, clients: Iterable[Task], now: float, longest_lease: int) -> bool:
-        """Return whether all of them keep getting the same results, for longer than any lease."""
+        """Return whether all clients keep getting the same results, for longer than any lease."""
         is_long = self._idle_calls >= MAX_IDLE_CALLS and now - self._news_at > 2 * longest_lease
         return is_long and min(map(self._most_repeats, clients)) >= MIN_REPEATS
 
     def _is_endless(self, clients: Iterable[Task], now: float) -> bool:
-        """Return whether all of them have repeated their calls more often than a procedure may."""
+        """Return whether all clients have repeated their calls more often than a procedure may."""
         seconds = now - self._progress_at
         limits = [count for after, count in MAX_REPEATS_AFTER_SECONDS.items() if seconds > after]
         limits.append(MAX_REPEATS if seconds > MIN_STALL_SECONDS else MAX_FAST_REPEATS)

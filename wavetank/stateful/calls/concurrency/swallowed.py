@@ -46,7 +46,10 @@ class _Failure(NamedTuple):
         return [Call(entry.tb_frame, entry.tb_lineno, entry.tb_lasti), *outer[1:]]
 
     def is_expected_by(self, catcher: Call) -> bool:
-        """A program that is not installed swallows an assertion of the test as a library does."""
+        """Return whether the user's code catches the error on purpose.
+
+        A program that is not installed swallows an assertion of the test as a library does.
+        """
         code = catcher.frame.f_code
         classes = (each for each in type(self.error).__mro__ if not issubclass(Exception, each))
         names = {"raises", *(each.__name__ for each in classes)}
@@ -100,7 +103,7 @@ class FailedAssertions:
         note_moment(error, self._tasks.rule_run)
 
     def swallowed_for_good(self) -> BaseException | None:
-        """Return one that a library has caught, and that is not on its way to the user's code."""
+        """Return a failure that a library has caught, and that will not reach the user's code."""
         if not self._new or sys.exception() is not None:
             return None
         failures = self._new
@@ -116,7 +119,7 @@ class FailedAssertions:
         return goes_on_regardless(calls, failure.error)
 
     def take_unhandled(self) -> BaseException | None:
-        """Return the first that was neither retried nor seen by the user's code. Forget all."""
+        """Return the first failure that was neither retried nor seen by the user. Forget all."""
         failures = self._failures.values()
         self._failures = {}
         self._new = []
@@ -134,7 +137,7 @@ class FailedAssertions:
 
 
 def _subclasses(cls: type) -> Iterator[type]:
-    """Yield those that can be changed."""
+    """Yield the direct and indirect subclasses that can be changed."""
     each: type
     for each in cls.__subclasses__():
         if not each.__flags__ & _IMMUTABLE_TYPE:
@@ -143,7 +146,7 @@ def _subclasses(cls: type) -> Iterator[type]:
 
 
 def _update_slots(classes: list[Any]) -> None:
-    """A class keeps the C function of an inherited ``__init__`` until that name is assigned."""
+    # A class keeps the C function of an inherited `__init__` until that name is assigned.
     for cls in classes:
         if "__init__" not in vars(cls):
             cls.__init__ = None

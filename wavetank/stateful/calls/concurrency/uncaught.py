@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from wavetank.stateful.calls.procedure_run import ProcedureRun
 
 _RETURN_THEIR_TASK = ("create_task", "ensure_future", "_ensure_future")
-"""These functions of ``asyncio.tasks`` do nothing else with it."""
+"""The functions of ``asyncio.tasks`` that only create a task and return it."""
 
 
 class _Crash(NamedTuple):
@@ -96,12 +96,13 @@ class _Creation(NamedTuple):
 
 
 class AsyncioTasks:
-    """The tasks of one process, and the errors with which they have ended while ``counts()``."""
+    """The asyncio tasks of one process, and the errors that have ended them while ``counts()``."""
 
     def __init__(
         self, patches: Patches, rule_run: ProcedureRun, counts: Callable[[], bool]
     ) -> None:
         self.rule_run = rule_run
+        self._injector = rule_run.injector
         self._counts = counts
         self._tasks: dict[asyncio.Task[Any], _Creation] = {}
         self._failed: dict[asyncio.Task[Any], _Crash] = {}
@@ -154,11 +155,7 @@ class AsyncioTasks:
         """Return whether the user's code has got the exception of a task, or still could have."""
         if not self._tasks[task].is_users or task in self._discarded:
             return False
-        return not task._log_traceback or (self._may_be_awaited(task) and self._has_killed)
-
-    @property
-    def _has_killed(self) -> bool:
-        return self.rule_run.injector.has_killed
+        return not task._log_traceback or (self._may_be_awaited(task) and self._injector.has_killed)
 
     def _may_be_awaited(self, task: asyncio.Task[Any]) -> bool:
         """Return whether the code that has the task was ended from outside."""
@@ -188,7 +185,7 @@ class AsyncioTasks:
         if ending is not None and not is_test_failure(ending):
             return False
         is_uncertain = ending is None and self._may_be_awaited(task)
-        if is_uncertain and self._has_killed:  # the run without the kill decides
+        if is_uncertain and self._injector.has_killed:  # the run without the kill decides
             return False
         if not fails_test(error, "task", self.rule_run, self._failed[task]):
             return False

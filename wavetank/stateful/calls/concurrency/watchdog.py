@@ -19,7 +19,6 @@ from wavetank.stateful.calls.concurrency.stalls import (
 from wavetank.stateful.calls.concurrency.tasks import Task, counters_in
 
 if TYPE_CHECKING:
-    from wavetank.stateful.calls.concurrency.runtime import Runtime
     from wavetank.stateful.calls.concurrency.scheduler import Scheduler
     from wavetank.stateful.calls.procedure_run import ProcedureRun
     from wavetank.stateful.execution.execution import Execution
@@ -37,32 +36,31 @@ class Watchdog:
         rule_run: ProcedureRun,
         scheduler: Scheduler,
         queue: list[Task],
-        runtime: Runtime,
         log: ClientLog,
     ) -> None:
         self._execution = execution
+        self._time = execution.time
         self._rule_run = rule_run
         self._scheduler = scheduler
         self._queue = queue
-        self._runtime = runtime
         self._log = log
         self.spins = SpinDetector(rule_run.began)
-        self.stalls = StallDetector(execution.time.now)
+        self.stalls = StallDetector(self._time.now)
         self._calls: dict[Task, CallRecord] = {}
         self._waits_without_call = 0
 
     # What the running task does.
 
     def note_clock_read(self) -> None:
-        """Record that it has read the clock."""
+        """Record that the running task has read the clock."""
         if not self._scheduler.present.is_background:
-            self.stalls.note_clock_read(self._execution.time.now)
+            self.stalls.note_news(self._time.now)
 
     def note_local_wait(self) -> None:
-        """Record that it waits as on a lock or a socket, which is no call."""
+        """Record that the running task waits as on a lock or a socket, which is no call."""
         __tracebackhide__ = True
         self._waits_without_call += 1
-        self._runtime.check_limit(Limit.WAITS, self._waits_without_call)
+        self._scheduler.runtime.check_limit(Limit.WAITS, self._waits_without_call)
 
     def last_call(self, task: Task) -> CallRecord | None:
         """Return the latest call or read of a task."""
@@ -73,7 +71,7 @@ class Watchdog:
         self._waits_without_call = 0
 
     def note_call(self, call: CallRecord, caller: FrameType) -> None:
-        """Record that it begins a call."""
+        """Record that the running task begins a call."""
         __tracebackhide__ = True
         task = self._scheduler.present.principal
         self._waits_without_call = 0
@@ -87,7 +85,7 @@ class Watchdog:
         __tracebackhide__ = True
         task = self._scheduler.present
         principal = task.principal
-        now = self._execution.time.now
+        now = self._time.now
         if self._is_open_ended() and not task.is_ending:
             # Reading variables is slow, and only the clients of `concurrently` are judged by them.
             is_judged = self._scheduler.runs_clients and not principal.is_background
@@ -100,7 +98,7 @@ class Watchdog:
 
     def _stop_if_stuck(self, caller: FrameType) -> None:
         __tracebackhide__ = True
-        now = self._execution.time.now
+        now = self._time.now
         if not self.stalls.are_stuck(self._queue, self._calls, caller, now, self._longest_lease()):
             return
         clients = clients_among(self._queue)
@@ -115,15 +113,20 @@ class Watchdog:
         """Return whether the clients have blocked for so long that they would never finish."""
         __tracebackhide__ = True
         clients = clients_among(self._queue)
-        now = self._execution.time.now
-        is_stuck = self._is_open_ended() and self.stalls.is_blocked_forever(clients, now)
+        is_stuck = self._is_open_ended() and self.stalls.is_blocked_forever(clients, self._time.now)
         return is_stuck and not self.may_cluster_end_wait()
 
     def may_cluster_end_wait(self) -> bool:
         """Return whether a task waits for the cluster, which time alone will still change."""
-        quiet_seconds = self.stalls.quiet_seconds(self._execution.time.now)
+        quiet_seconds = self.stalls.quiet_seconds(self._time.now)
         is_watched = self._scheduler.waits_for_model
         return is_watched and may_end_quiet_wait(self._execution, quiet_seconds)
+
+    def has_time_left(self) -> bool:
+        """Return whether the procedure has a ``within``. If that has passed, end the procedure."""
+        __tracebackhide__ = True
+        self._rule_run.check_deadline()
+        return self._rule_run.has_deadline
 
     def longest_quiet_wait(self) -> int:
         """Return the seconds for which all may wait without a deadline."""
@@ -137,5 +140,5 @@ class Watchdog:
         is_open = not (self._scheduler.has_timed_end or self._rule_run.has_deadline)
         if not is_open:
             self._rule_run.check_deadline()
-            self.stalls.note_progress(self._execution.time.now)
+            self.stalls.note_progress(self._time.now)
         return is_open

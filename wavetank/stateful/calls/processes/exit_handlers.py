@@ -25,10 +25,10 @@ _UNREGISTER = BuiltInFunction(original_function(atexit, "unregister"))
 
 
 def patch_exit_handlers(runtime: Runtime) -> None:
-    """Patch the module until the procedure ends."""
+    """Patch ``atexit`` until the procedure ends."""
 
     def is_simulated(caller: FrameType) -> bool:
-        """Code whose state outlasts the run registers its function only once."""
+        # Code whose state outlasts the run registers its function only once.
         is_restored = runtime.processes.modules.is_restored(caller.f_code.co_filename)
         return is_restored and runtime.controls(caller) and not is_importing(caller)
 
@@ -51,7 +51,7 @@ def patch_exit_handlers(runtime: Runtime) -> None:
 
 
 def run_exit_handlers(process: Process) -> None:
-    """Run them, the last one first. As in a thread, an exception fails the test."""
+    """Run a process's exit handlers, the last first. As in a thread, an error fails the test."""
     __tracebackhide__ = True
     while process.exit_handlers:
         process.has_run_exit_handler = True

@@ -27,7 +27,7 @@ _GET_HOST_NAME = BuiltInFunction(original_function(sys.modules["_socket"], "geth
 
 
 def patch_identity(runtime: Runtime) -> None:
-    """Patch the functions until the procedure ends."""
+    """Patch the functions for the process ID and the host name, until the procedure ends."""
     real_pid = _GET_PID.real()
     system = platform.uname()  # it keeps its first result
     readers: set[str] = set()
@@ -44,7 +44,7 @@ def patch_identity(runtime: Runtime) -> None:
 
     @contextmanager
     def watch_import() -> Iterator[Callable[[Collection[str]], bool]]:
-        """A variable of the environment counts if the client has its own value."""
+        # A variable of the environment counts as identity if the client has its own value.
         process = runtime.processes.present
         drawn = random.getstate()
 

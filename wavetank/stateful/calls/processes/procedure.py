@@ -21,10 +21,10 @@ from wavetank.stateful.calls.processes.asserted_variables import describe_assert
 from wavetank.stateful.calls.processes.exit_handlers import run_exit_handlers
 from wavetank.stateful.calls.processes.killed_code import KilledCode
 from wavetank.stateful.calls.processes.processes import Processes
-from wavetank.stateful.calls.unwinding import INTERRUPTS, Stopper
+from wavetank.stateful.calls.unwinding import INTERRUPTS
 from wavetank.stateful.module_state.fresh_runs import running_procedure
 from wavetank.stateful.module_state.savepoints import files_of_class
-from wavetank.stateful.module_state.sharing import sharing_of_test
+from wavetank.stateful.module_state.sharing import Sharing, sharing_of_test
 from wavetank.stateful.runtime.callers import NotSimulated, users_line
 from wavetank.stateful.runtime.repeatable import repeatable_randomness
 from wavetank.stateful.user_code.snapshots import restore_point
@@ -47,15 +47,13 @@ class ProcedureProcess:
     """
 
     def __init__(
-        self,
-        execution: Execution[Any],
-        rule_run: ProcedureRun,
-        stopper: Stopper,
-        patches: ExitStack,
+        self, execution: Execution[Any], rule_run: ProcedureRun, patches: ExitStack
     ) -> None:
         self._execution = execution
+        self._machine = execution.machine
+        self._kubectl = execution.kubectl
         self._rule_run = rule_run
-        self._stopper = stopper
+        self._stopper = rule_run.stopper
         self.killed_code = KilledCode()
         self.clients: Scheduler | None = None
         self.is_alive = False
@@ -65,13 +63,13 @@ class ProcedureProcess:
         seed = len(execution.calls.procedures) - 1  # each earlier one has had other random values
         self._processes = Processes(modules, patches.enter_context(repeatable_randomness(seed)))
         self.runtime = Runtime(execution, rule_run, self._processes)
-        self.foreign_clocks = ForeignClockGuard(execution.time, stopper.stop)
+        self.foreign_clocks = ForeignClockGuard(execution.time, self._stopper.stop)
 
     def start_runtime(self, patches: ExitStack) -> None:
         """Patch the standard library, and start the servers."""
         patches.enter_context(self.foreign_clocks)
         patches.enter_context(self.runtime)
-        self._execution.machine._wavetank_start_servers(self.runtime)
+        self._machine._wavetank_start_servers(self.runtime)
         patches.callback(self._end_killed_code)
 
     def begin_scheduling(self) -> Scheduler:
@@ -84,7 +82,7 @@ class ProcedureProcess:
                 f"{self._rule_run.name} that has ended; create it in the code that uses it"
             )
         if self.clients is None:
-            self.clients = Scheduler(self._execution, self._rule_run, self.runtime, self._stopper)
+            self.clients = Scheduler(self._execution, self._rule_run)
         return self.clients
 
     def note_clock_read(self, caller: FrameType) -> None:
@@ -100,10 +98,13 @@ class ProcedureProcess:
         self.runtime.prepare_clients()
         if may_kill:
             self.runtime.prepare_kills()
-        modules = self._processes.modules
-        machine = self._execution.machine
-        runner = self._stopper.runner
-        self._processes.fork(partial(sharing_of_test, modules, machine, functions, runner))
+        self._processes.fork(self._sharing(functions, self._stopper.runner))
+
+    def _sharing(
+        self, functions: Iterable[object] = (), runner: FrameType | None = None
+    ) -> Callable[[], Sharing]:
+        """Return a function that finds what these clients share, or else what outlives a kill."""
+        return partial(sharing_of_test, self._processes.modules, self._machine, functions, runner)
 
     def call[T](self, function: Callable[[], T], *, will_be_killed: bool) -> T | None:
         """Call the procedure's function, with context variables of its own."""
@@ -111,7 +112,7 @@ class ProcedureProcess:
         with self._running(will_be_killed=will_be_killed):
             if not will_be_killed:
                 return copy_context().run(self._main, function)
-            with self._execution.kubectl.for_other_client():
+            with self._kubectl.for_other_client():
                 result = self.killed_code.call_haltable(partial(self._main, function))
             self._stopper.raise_if_stopped()
             return result
@@ -133,10 +134,8 @@ class ProcedureProcess:
 
     def _call_killable_part(self, function: Callable[[], object]) -> None:
         __tracebackhide__ = True
-        machine = self._execution.machine
-        surviving = partial(sharing_of_test, self._processes.modules, machine, (), None)
-        with self._processes.killable_part(surviving) as undo:
-            with self._execution.kubectl.for_other_client():
+        with self._processes.killable_part(self._sharing()) as undo:
+            with self._kubectl.for_other_client():
                 self.killed_code.call_haltable(partial(self._run_part, function))
             if self.is_killed:
                 if self.clients is not None:
@@ -180,11 +179,9 @@ class ProcedureProcess:
 
     @contextmanager
     def _running(self, *, will_be_killed: bool) -> Iterator[None]:
-        """End its threads with the block. A failure that a library hid comes first."""
+        """Keep the process alive during the block. A failure that a library hid comes first."""
         __tracebackhide__ = True
-        machine = self._execution.machine
-        surviving = partial(sharing_of_test, self._processes.modules, machine, (), None)
-        self._processes.begin(surviving if will_be_killed else None)
+        self._processes.begin(self._sharing() if will_be_killed else None)
         self.is_alive = True
         try:
             yield
@@ -214,7 +211,7 @@ class ProcedureProcess:
             self._rule_run.warn("variable", problem)
 
     def _run_finalizers(self, *, has_garbage: bool) -> None:
-        """Run those of the ended processes now, while every call and wait is refused."""
+        """Run the finalizers of the ended processes now, while every call and wait is refused."""
         self._close_dead_tasks()
         with warnings.catch_warnings(action="ignore"), self._stopper.refusing_calls():
             self._processes.drop_ended()
@@ -238,9 +235,9 @@ class ProcedureProcess:
     def _without_effect(self) -> Iterator[None]:
         """Undo what the code of an ended process stores in the block, and drop its warnings."""
         with warnings.catch_warnings(action="ignore"), ExitStack() as stack:
-            stack.callback(restore_point(self._execution.machine))
+            stack.callback(restore_point(self._machine))
             stack.enter_context(self._processes.without_effect())
-            stack.enter_context(self._execution.kubectl.for_other_client())
+            stack.enter_context(self._kubectl.for_other_client())
             yield
 
     # Kills.
@@ -277,7 +274,7 @@ class ProcedureProcess:
             self.unwind_killed_code()
 
     def unwind_killed_code(self) -> None:
-        """Let it end at last. Undo what its ``finally`` blocks store, and refuse their calls."""
+        """Let killed code end. Undo what its ``finally`` blocks store, and refuse their calls."""
         if not self.killed_code.halted:
             return
         with self._without_effect(), ExitStack() as stack:

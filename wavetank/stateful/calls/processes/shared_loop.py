@@ -63,7 +63,7 @@ class SharedLoop:
         self._drop_callbacks(call, self._tasks_of(call))
 
     def _drop_callbacks(self, call: object, tasks: list[asyncio.Task[Any]]) -> None:
-        """Others stay, since a connection that the function has opened may serve a fixture."""
+        # Other callbacks stay: a connection that the function has opened may serve a fixture.
         for task in tasks:
             _stop_waiting(task)
         for handle in self._loop._ready:
@@ -78,7 +78,7 @@ class SharedLoop:
         return [each for each in tasks if each.get_context().get(_FUNCTION_CALL) is call]
 
     def _close_tasks(self, call: object) -> None:
-        """The plugin that closes the loop would wait for them forever."""
+        # The plugin that closes the loop would wait for these tasks forever.
         tasks = self._tasks_of(call)
         for task in tasks:
             close_coroutine_of(task)

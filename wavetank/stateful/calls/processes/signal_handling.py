@@ -14,7 +14,7 @@ CALLS_USERS_FUNCTIONS = True
 
 
 def ends_process(process: Process) -> bool:
-    """Return whether one of its signals has no handler."""
+    """Return whether a process has got a signal for which it has no handler."""
     return any(handler_of(process, each) == signal.SIG_DFL for each in process.signals)
 
 

@@ -70,7 +70,7 @@ class Signals:
         self._real_pid = os.getpid()
 
     def patch(self) -> None:
-        """Patch them until the procedure ends."""
+        """Patch the functions for signals and alarms until the procedure ends."""
         patches = self._runtime.patches
         patches.replace(_BUILT_IN, signal=self._set_handler, getsignal=self._get_handler)
         replacements: dict[str, Callable[..., Any]] = {
@@ -145,7 +145,7 @@ class Signals:
     # Sending.
 
     def _kill(self, real: Any, pid: int, number: int) -> None:
-        """A module may have stored the real ID at its import, so that stands for the caller's."""
+        # A module may have stored the real ID at its import, so that stands for the caller's.
         __tracebackhide__ = True
         if not self._is_simulated():
             real(pid, number)
@@ -204,7 +204,7 @@ class Signals:
         return ceil(self._arm(seconds, 0)[0]) if self._is_simulated() else real(seconds)
 
     def _set_timer(self, real: Any, which: int, seconds: float, interval: float = 0) -> Any:
-        """Computing takes no simulated time, so a timer of CPU time never rings."""
+        # Computing takes no simulated time, so a timer of CPU time never rings.
         if not self._is_simulated():
             return real(which, seconds, interval)
         return self._arm(seconds, interval) if which == signal.ITIMER_REAL else (0.0, 0.0)
