@@ -1,6 +1,8 @@
 """A guarantee reads no private state, and the folder of an invariant sets its level."""
 
 import json
+import subprocess
+import sys
 from operator import attrgetter
 from types import SimpleNamespace
 
@@ -248,3 +250,30 @@ def test_the_trace_of_an_unexcused_anomaly_replays_as_violated():
         "same",
     )
     assert invariant_level_of(evolve(trace, defect=None)) is Level.REFERENCE
+
+
+BEFORE_AND_AFTER_LAZY_IMPORTS = """
+import sys
+from wavetank.core.extensions import invariants_for
+from wavetank.core.models import model_named
+from wavetank.invariants import visibility
+
+checks = [each for name in ("network", "full") for each in invariants_for(model_named(name), "")]
+before = [each.is_public for each in checks]
+resolved = set()
+packages = "wavetank.invariants", "wavetank.model"
+while modules := {name for name in sys.modules if name.startswith(packages)} - resolved:
+    resolved |= modules
+    for module in map(sys.modules.get, modules):
+        for name in list(vars(module)):
+            getattr(module, name)
+visibility._verified_values.clear()
+print([each.name for each, was_public in zip(checks, before) if each.is_public != was_public])
+"""
+
+
+@pytest.mark.slow
+def test_what_is_public_does_not_depend_on_which_lazy_imports_are_resolved():
+    pytest.importorskip("cel")
+    command = [sys.executable, "-c", BEFORE_AND_AFTER_LAZY_IMPORTS]
+    assert subprocess.check_output(command, text=True) == "[]\n"

@@ -12,7 +12,7 @@ from wavetank.search.scenarios.search import ScenarioSearch
 from wavetank.search.scenarios.seed_corpus import Scenario
 
 ONE_VOLUME = {"subject": "volume_failover", "p1.rule": "on n1+lingers", "p2.start": "later"}
-ALL_VOLUMES = "for v in sandbox.volumes"
+ALL_VOLUMES = "*sandbox.volumes for sandbox in machine.pods.values()"
 
 FAULTS = {
     "mounted_volume_is_attached_and_in_use": (
