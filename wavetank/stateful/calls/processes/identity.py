@@ -26,6 +26,12 @@ _GET_PID = BuiltInFunction(original_function(sys.modules[os.name], "getpid"))
 _GET_HOST_NAME = BuiltInFunction(original_function(sys.modules["_socket"], "gethostname"))
 
 
+def real_process_id() -> int:
+    """Return the ID of the real process. In a client, ``os.getpid`` returns a simulated one."""
+    pid: int = _GET_PID.real()
+    return pid
+
+
 def patch_identity(runtime: Runtime) -> None:
     """Patch the functions for the process ID and the host name, until the procedure ends."""
     real_pid = _GET_PID.real()
