@@ -13,12 +13,12 @@ from collections.abc import Iterator, Mapping
 from functools import lru_cache
 from inspect import getattr_static
 from itertools import chain
-from operator import is_
 from re import Pattern
 from types import BuiltinFunctionType, CellType, CodeType, FunctionType, ModuleType, NoneType
 from typing import Any
 
 from wavetank.invariants.visibility import with_nested_code
+from wavetank.stateful.user_code.static_attributes import are_same_objects
 
 MAX_WATCHED_VALUES = 5_000
 """Most values that are compared after each step."""
@@ -65,11 +65,7 @@ class CodeInputs:
     def has_changed(self) -> bool:
         """Return whether anything has had another value at any call so far."""
         if not self._has_changed:
-            now = self._read()
-            is_same = len(now) == len(self._contents) and all(
-                map(is_, now, self._contents, strict=False)
-            )
-            self._has_changed = not is_same
+            self._has_changed = not are_same_objects(self._read(), self._contents)
         return self._has_changed
 
     def _read(self) -> list[object]:

@@ -31,7 +31,6 @@ class StateClaim(Claim):
 
     def __init__(self, function: Callable[[Any], object], within: int | None) -> None:
         self.function = function
-        self.within = within
         name = str(getattr(_innermost(function), "__name__", ""))
         self._name = name if name.isidentifier() else UNNAMED
         super().__init__(within)
@@ -43,27 +42,26 @@ class StateClaim(Claim):
 
     @property
     def identity(self) -> str:
-        """Two lambdas have the same name, so it has the line that makes the claim."""
+        """The claim's name and the line that makes it, since two lambdas have the same name."""
         return f"{self!r} {linecache.getline(*self._source).strip()}"
 
     def _require_valid(self) -> None:
-        place = self._source.position()
+        where = self._source.position()
         if self.within is not None and (type(self.within) is not int or self.within < 0):
             raise BadInput(
-                f"{place}: claim(within={self.within!r:.40}): expected whole seconds, as in "
+                f"{where}: claim(within={self.within!r:.40}): expected whole seconds, as in "
                 "within=90"
             )
         if iscoroutinefunction(self.function) or isgeneratorfunction(self.function):
-            raise BadInput(f"{place}: claim: {self._name} would never run; remove async and yield")
+            raise BadInput(f"{where}: claim: {self._name} would never run; remove async and yield")
         try:
             signature(self.function).bind(None)
         except TypeError:
-            raise BadInput(
-                f"{place}: claim: {self._name} must take one argument, the state"
-            ) from None
+            problem = f"{self._name} must take one argument, the state"
+            raise BadInput(f"{where}: claim: {problem}") from None
 
     def evaluate(self, state: object) -> bool:
-        """Raise ``AssertionError`` if it is false in a state. Return if its result is True."""
+        """Raise ``AssertionError`` if the claim is false. Return whether the result was True."""
         __tracebackhide__ = True
         result = self.function(state)
         if result is False:

@@ -38,7 +38,7 @@ class ApiCall:
     """
 
     def __init__(self, execution: Execution[Any], request: SendClientRequest) -> None:
-        plane = control_plane_of(execution.state)
+        plane = execution.plane
         self.server = request.server
         self.sent = plane.clock
         self._execution = execution
@@ -90,12 +90,14 @@ class ApiCall:
         """The names of the ConfigMaps that a list has returned."""
         received = self._received
         items = received.response.obj if received else None
-        return _names_of(self._execution, [e.value for e in items]) if type(items) is tuple else ()
+        if type(items) is not tuple:
+            return ()
+        return _names_of(self._execution.plane, [item.value for item in items])
 
     @rule_call
     def wait(self) -> ApiCall:
         """Let time pass until the request has its response or times out. Return this call."""
-        timeout = topology_of(control_plane_of(self._execution.state)).request_timeout
+        timeout = topology_of(self._execution.plane).request_timeout
         self._execution.time.run_until(lambda: self._received, self.sent + timeout)
         return self
 
@@ -110,10 +112,9 @@ class ApiCall:
         return f"<{self.code} from {self.server} after {self.seconds} s{error}>"
 
 
-def _names_of(execution: Execution[Any], config_maps: list[Any]) -> tuple[str, ...]:
-    """Return the names of those in the client's namespace, without the system's own."""
-    config = control_plane_of(execution.state).config
-    metadata = (each.metadata for each in without_system_objects(config, tuple(config_maps)))
+def _names_of(plane: ControlPlane, config_maps: list[Any]) -> tuple[str, ...]:
+    """Return the names of the ConfigMaps in the client's namespace, without the system's own."""
+    metadata = (each.metadata for each in without_system_objects(plane.config, tuple(config_maps)))
     return tuple(each.name for each in metadata if each.namespace == CLIENT_NAMESPACE)
 
 
@@ -177,7 +178,7 @@ class ApiClient:
     @property
     def _plane(self) -> ControlPlane:
         self._execution.note_read()
-        return control_plane_of(self._execution.state)
+        return self._execution.plane
 
     def create(self, name: str, *, size: int = 0, wait: bool = True) -> ApiCall:
         """Create a ConfigMap with ``size`` bytes of data."""
@@ -214,7 +215,7 @@ class ApiClient:
         informers = plane.informers.get(ConfigMap.kind)
         informer = None if informers is None else informers.get(client)
         objects = () if informer is None else informer.objects.objects.values()
-        return _names_of(self._execution, [each.obj for each in objects])
+        return _names_of(self._execution.plane, [each.obj for each in objects])
 
     @sends_no_request
     def is_ready(self) -> bool:

@@ -9,20 +9,20 @@ from wavetank.model.etcd.requests import Reply, TxnReply
 from wavetank.model.evolve import evolve
 from wavetank.model.semantic_types import MemberId
 from wavetank.stateful.execution.execution import Execution
+from wavetank.stateful.execution.simulated_time import SimulatedTime
 
 REPEATED_READ_SECONDS = 0.01
 """The time of each further read from a member that stays behind, so that a busy loop ends."""
 
 
-def slowest_member(execution: Execution[EtcdState], usual: MemberId) -> MemberId:
+def slowest_member(state: EtcdState, time: SimulatedTime, usual: MemberId) -> MemberId:
     """Return the member that could be furthest behind, among those in step with the ``usual`` one.
 
     A client that knows all endpoints may ask any of them (``round_robin`` in
     client/v3/internal/resolver/resolver.go).
     """
-    lag = execution.time.follower_lag
-    state = execution.state
-    now = execution.time.now
+    lag = time.follower_lag
+    now = time.now
     revision = state.running_server(usual).store.revision
     lags = {
         member: (
@@ -44,13 +44,14 @@ def stale_reply(
     it can.
     """
     rule_run = execution.rule_run
-    lag = execution.time.follower_lag
+    time = execution.time
+    lag = time.follower_lag
     state = execution.state
-    now = execution.time.now
+    now = time.now
     if rule_run is None or member == state.leader():
         return None
     if (store := lag.kept_store(member, now)) is not None:
-        execution.time.run_for(REPEATED_READ_SECONDS)
+        time.run_for(REPEATED_READ_SECONDS)
         return store.do(request)[1]
 
     past_stores = lag.past_stores(member, state.running_server(member).store, now)
@@ -58,11 +59,11 @@ def stale_reply(
         return None
     rule_run.log.may_lag = True
     injector = rule_run.injector
-    if place := injector.inject(Interruption.LAG, When.BEFORE):
-        if not place.second:  # shrinking tries a lag of no writes
+    if point := injector.inject(Interruption.LAG, When.BEFORE):
+        if not point.second:  # shrinking tries a lag of no writes
             return None
-        past = past_stores[: place.second][-1]
-        if place.pause:
+        past = past_stores[: point.second][-1]
+        if point.pause:
             lag.keep_behind(member, past)
         return past.store.do(request)[1]
 
@@ -75,7 +76,7 @@ def stale_reply(
 
 
 def _without_revisions(reply: Reply) -> Reply:
-    """Any write changes the revision in a header, even if it has other keys."""
+    """Return a reply without its headers' revisions, which a write of any other key changes."""
     if isinstance(reply, TxnReply):
         reply = evolve(reply, replies=tuple(map(_without_revisions, reply.replies)))
     return evolve(reply, revision=0)

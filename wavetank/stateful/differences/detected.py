@@ -23,7 +23,7 @@ UNDECLARED_OVERLOAD = Difference(
     "Answers requests and probes late",
     "pkg/kubelet/cm",
 )
-"""``set_load`` itself reports this, because the overload may be over when the run ends."""
+"""The difference that ``set_load`` itself reports, since the overload may end before the run."""
 
 DETECTED = (
     Difference(
@@ -180,4 +180,4 @@ DETECTED = (
         stored_data.lost_defaults,
     ),
 )
-"""In the order of the manual."""
+"""The differences that leave a test undecided, in the order of the manual."""

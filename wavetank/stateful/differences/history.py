@@ -80,9 +80,7 @@ class RunHistory:
         for action in run.actions:
             for _, step in run.model.transitions(state, action):
                 plane = control_plane_of(state)
-                for seen in step.observed:
-                    if isinstance(seen, ApiEvent):
-                        events.append((plane, seen))
+                events += [(plane, seen) for seen in step.observed if isinstance(seen, ApiEvent)]
                 state = step.state
         return events
 
@@ -109,9 +107,9 @@ def _attributes_of(event: ApiEvent, plane: ControlPlane) -> AdmissionAttributes:
 
 
 def _read_writes(start: ControlPlane, end: ControlPlane) -> Iterator[tuple[Any, Any]]:
-    """A removal has the object's last version twice. Of compacted writes, only the sum is known."""
+    """Yield each written object, before and after. A removal has its last version twice."""
     revision = start.store.revision
-    if end.store.compact_revision > revision:
+    if end.store.compact_revision > revision:  # only the sum of compacted writes is known
         for key, new in end.store.keys.items():
             if (old := start.store.keys.get(key)) != new:
                 yield old and old.value, new.value

@@ -61,9 +61,10 @@ def _skipped_midnights(zone: TimeZone, after: int, until: int) -> Iterator[int]:
 
 
 def _extra_activation(schedule: Schedule, zone: TimeZone, midnight: int) -> int | None:
-    """``SpecSchedule.Next`` (robfig/cron) checks the day again only when it reaches the hour 0.
+    """Return when Kubernetes also starts a Job on the day of a skipped ``midnight``, if it does.
 
-    It counts hours from a day that matches, unless it counts the minutes of that day's last hour.
+    ``SpecSchedule.Next`` (robfig/cron) checks the day again only when it reaches the hour 0. It
+    counts hours from a day that matches, unless it counts the minutes of that day's last hour.
     """
     if schedule.every or _LAST_HOUR in schedule.hours:
         return None

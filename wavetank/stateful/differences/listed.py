@@ -38,7 +38,7 @@ LISTED = (
         "k8s.io/apiserver/pkg/registry/generic/registry",
     ),
 )
-"""These can make a false claim pass."""
+"""The differences that can make a false claim pass."""
 
 EARLY = (
     Difference(
@@ -56,7 +56,7 @@ EARLY = (
         "pkg/scheduler/framework/runtime",
     ),
 )
-"""These only make the model recover earlier, so they can make a missed deadline pass."""
+"""The differences by which the model only recovers earlier, so that a missed deadline can pass."""
 
 FIXED_UPSTREAM = (
     Difference(
@@ -105,7 +105,7 @@ FIXED_UPSTREAM = (
         "kubernetes/kubernetes#139428",
     ),
 )
-"""The model differs in these only from Kubernetes 1.34, on which the recordings were made."""
+"""The differences that exist only from Kubernetes 1.34, on which the recordings were made."""
 
 HARMLESS = (
     Difference(
@@ -146,4 +146,4 @@ HARMLESS = (
         "pkg/kubelet/status",
     ),
 )
-"""These cannot make a false claim pass. The column ``kubernetes`` says why."""
+"""The differences that cannot make a false claim pass. The column ``kubernetes`` says why."""

@@ -83,7 +83,7 @@ def _has_ipv4_address(service: Service) -> bool:
 
 
 def _known_capacity(history: RunHistory, initial: int) -> int:
-    """A range has room for the initial Services. Its first and last address are never given."""
+    """Return the addresses of a range that fits the initial Services, less its first and last."""
     size = SMALLEST_SERVICE_RANGE
     while size - 2 < initial:
         size *= 2

@@ -54,7 +54,7 @@ class Draw:
 class DrawnValues(list[Any]):
     """The records of what a rule drew from its ``st.data()`` argument.
 
-    A run also notes their ``strategies``. Those of a trace have None instead.
+    A run also notes their ``strategies``. Records from a trace have None instead.
     """
 
     strategies: Sequence[Any] | None = None

@@ -13,14 +13,13 @@ _INHERITED_SETTINGS = ("database", "derandomize", "max_examples", "phases", "ver
 
 def inner_test(function: Any) -> Callable[..., Any]:
     """Return the function inside ``@given``, or else the function itself."""
-    inner: Callable[..., Any] = getattr(
-        getattr(function, "hypothesis", None), "inner_test", function
-    )
+    handle = getattr(function, "hypothesis", None)
+    inner: Callable[..., Any] = getattr(handle, "inner_test", function)
     return inner
 
 
 def given_strategies(function: Any) -> dict[str, SearchStrategy[Any]]:
-    """Return those of ``@given``, by the names of their arguments."""
+    """Return the strategies of ``@given``, by the names of their arguments."""
     return dict(function.hypothesis._given_kwargs) if hasattr(function, "hypothesis") else {}
 
 

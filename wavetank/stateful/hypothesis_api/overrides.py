@@ -16,7 +16,7 @@ OVERRIDDEN_METHODS = ("setup_state", "_to_test_case", "check_invariants")
 
 
 def require_overridden_methods() -> None:
-    """Raise ``BadInput`` if Hypothesis's base class lacks one of them."""
+    """Raise ``BadInput`` if Hypothesis's base class lacks an overridden method."""
     for name in OVERRIDDEN_METHODS:
         if not hasattr(RuleBasedStateMachine, name):
             reject_hypothesis(name)

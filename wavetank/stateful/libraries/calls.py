@@ -11,13 +11,7 @@ from typing import Any, NoReturn
 from wavetank.core.traces.places import QUICK_FAILURE_SECONDS, Interruption
 from wavetank.stateful.calls.call_records import CallRecord
 from wavetank.stateful.calls.concurrency.peers import Peer
-from wavetank.stateful.clients.network import (
-    ErrorStatus,
-    Request,
-    events_get_through,
-    exchange,
-    falls_silent,
-)
+from wavetank.stateful.clients.network import ErrorStatus, Request, events_get_through, falls_silent
 from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.guard.guard import refuse_request_of_fork
 from wavetank.stateful.libraries.own_checks import cached_own_checks
@@ -35,7 +29,7 @@ _WATCH_FAILURES = (Interruption.BROKEN_WATCH, Interruption.SILENT_WATCH)
 
 
 class Outcome[T]:
-    """What a request leads to, and the ``text`` of that in a report. It is false if it has failed.
+    """The result of a request, with its ``text`` for a report. It is false if the request failed.
 
     Without a ``response``, the connection breaks.
     """
@@ -56,10 +50,16 @@ class Calls:
     """The calls of one connection, whose server's end is ``peer``."""
 
     def __init__(self, execution: Execution[Any], peer: Peer) -> None:
-        assert execution.rule_run is not None
+        rule_run = execution.rule_run
+        assert rule_run is not None
+        assert rule_run.runtime is not None
         self.execution = execution
+        self.time = execution.time
         self.peer = peer
-        self._rule_run = execution.rule_run
+        self._rule_run = rule_run
+        self._runtime = rule_run.runtime
+        self._injector = rule_run.injector
+        self._recorder = rule_run.calls
         self._has_watch = False
 
     @contextmanager
@@ -71,16 +71,15 @@ class Calls:
         call_name = CallName(f"{name}({target})", (target,))
         is_spared = is_read and self._is_own_check()
         with (
-            self._rule_run.injector.sparing() if is_spared else nullcontext(),
-            self._rule_run.calls.making_call(call_name, sys._getframe()) as record,
+            self._injector.sparing() if is_spared else nullcontext(),
+            self._recorder.making_call(call_name, sys._getframe()) as record,
         ):
             record.note_arguments([target], {})
             record.note_contents(contents)
             yield record
 
     def _is_own_check(self) -> bool:
-        assert self._rule_run.runtime is not None
-        origin = self._rule_run.runtime.origin(sys._getframe())
+        origin = self._runtime.origin(sys._getframe())
         is_check = self.execution.test.state_of(cached_own_checks)
         return is_check(origin, (self._rule_run.file, self._rule_run.log.file))
 
@@ -122,13 +121,13 @@ class Calls:
             errors=errors,
         )
         with self._making(name, target, contents, is_read=send_late is None):
-            self.execution.time.note_request()
-            return exchange(self.execution, request)
+            self.time.note_request()
+            return request.exchange(self.execution)
 
     def note_watch(self) -> None:
         """Record that the connection has a watch, which can fall silent."""
         self._has_watch = True
-        self._rule_run.injector.note_watch()
+        self._injector.note_watch()
 
     def deliver[T](
         self,
@@ -147,20 +146,20 @@ class Calls:
             events_get_through(self.execution, inf)
             outcome: Outcome[T] = Outcome(None, GIVEN_UP, is_ok=False)
             is_watching = self._has_watch and not self.peer.is_closed
-            is_silent = is_watching and falls_silent(self._rule_run.injector)
+            is_silent = is_watching and falls_silent(self._injector)
             if is_silent:
                 outcome = Outcome(None, SILENCE, is_ok=False)
             elif not self.peer.is_closed:
                 outcome = take()
             if any(each.event in _WATCH_FAILURES for each in record.injected):
                 record.note_missed(describe_pending())
-            self._rule_run.calls.note_result(outcome)
+            self._recorder.note_result(outcome)
         if is_silent:
             self.peer.fall_silent()
         return outcome
 
     def note_answer(self, request: str, outcome: Outcome[Any]) -> None:
-        """Record the server's answer to a request about its data. One must be as intended."""
+        """Record an answer about the server's data. A test needs one that it has intended."""
         gaps = self.execution.gaps
         if gaps.get(NO_ACCEPTED_REQUEST) == "":
             return
@@ -171,11 +170,10 @@ class Calls:
             gaps[NO_ACCEPTED_REQUEST] = Unreached(cause)
 
     def _is_refusal_expected(self) -> bool:
-        """A plain test has one run, and passes only if its code is content with the answer."""
+        # A plain test has one run, and passes only if its code is content with the answer.
         if is_plain_test(self.execution.machine):
             return True
-        assert self._rule_run.runtime is not None
-        lines = self._rule_run.runtime.origin(sys._getframe()).lines
+        lines = self._runtime.origin(sys._getframe()).lines
         return any(expects_refusal(each.file, each.number) for each in lines)
 
     def refuse(self, feature: str, advice: str) -> NoReturn:
@@ -186,5 +184,4 @@ class Calls:
 
     def users_line(self) -> str:
         """Return the line that has led to the request, as in ``test_lock.py:12: ``."""
-        assert self._rule_run.runtime is not None
-        return self._rule_run.runtime.users_line()
+        return self._runtime.users_line()

@@ -116,7 +116,7 @@ def _reject(service: EtcdService, request: IncomingRequest, outcome: Outcome[Any
 
 
 def _parse_messages(body: bytes) -> list[Message]:
-    """A stream's messages follow each other."""
+    """Return the JSON messages of a body, which in a stream follow each other."""
     messages = []
     rest = body.decode().strip()
     while rest:
@@ -182,7 +182,6 @@ class _GatewayStream:
         self._write(code, _dump({"error": error | {"http_status": HTTPStatus(code).phrase}}))
 
     def finish(self) -> None:
-        """End the response."""
         self._write(200, b"")
 
     def _write(self, code: int, content: bytes) -> None:

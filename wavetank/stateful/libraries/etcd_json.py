@@ -81,7 +81,7 @@ _RESPONSE_NAMES = {
 }
 
 _INTEGER = re.compile(r"[ \t\r\n]*(-?(?:0|[1-9][0-9]{0,18})|null)[ \t\r\n]*")
-"""A string for an int64 holds a JSON value (``unmarshalValue`` in golang/protobuf's jsonpb)."""
+"""The JSON value in a string for an int64 (``unmarshalValue`` in golang/protobuf's jsonpb)."""
 
 _INT64 = range(-(2**63), 2**63)
 
@@ -162,7 +162,7 @@ def _decode_field(name: str, value: object) -> Any:
 
 
 def _decode_bytes(name: str, value: object) -> bytes:
-    """Go's encoding/json also reads bytes from a list of numbers."""
+    """Decode base64, or a list of numbers, which Go's encoding/json also accepts."""
     if isinstance(value, str | None):
         return b64decode(re.sub(r"[\r\n]", "", value or ""), validate=True)
     if isinstance(value, list) and all(each is None or type(each) is int for each in value):

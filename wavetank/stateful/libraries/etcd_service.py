@@ -43,6 +43,7 @@ from wavetank.model.semantic_types import MemberId
 from wavetank.stateful.calls.concurrency.call_texts import describe_response
 from wavetank.stateful.clients.etcd_client import EtcdClient, EtcdError
 from wavetank.stateful.clients.network import ETCD_TIMEOUT_SECONDS, ErrorStatus
+from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.guard.simulated_address import server_url
 from wavetank.stateful.libraries.calls import Calls, Outcome
 from wavetank.stateful.libraries.etcd_json import (
@@ -88,7 +89,7 @@ _REQUESTS: Mapping[str, tuple[str, type[OwnRequest]]] = {
     "Lease/LeaseTimeToLive": ("lease_time_to_live", LeaseTimeToLive),
     "Lease/LeaseLeases": ("lease_leases", LeaseLeases),
 }
-"""For each method of gRPC, that of ``EtcdClient`` and the model's request."""
+"""For each method of gRPC, the method of ``EtcdClient`` and the model's request."""
 
 _TEXT_FIELDS = {"Auth/Authenticate": ("name", "password")}
 
@@ -121,14 +122,13 @@ class EtcdService:
     def __init__(self, calls: Calls, *, requires_leader: bool = False) -> None:
         self.calls = calls
         self.requires_leader = requires_leader
-        self._execution = calls.execution
+        self._execution: Execution[EtcdState] = calls.execution
         clients = self._execution.running_clients
         self._client_number = clients.running.client if clients and clients.running else 0
 
     @property
     def _state(self) -> EtcdState:
-        state: EtcdState = self._execution.state
-        return state
+        return self._execution.state
 
     def _member(self) -> MemberId | None:
         """Return the follower that this client uses, or None for the leader if that is unhealthy.
@@ -143,10 +143,10 @@ class EtcdService:
         node = group.node(followers[self._client_number % len(followers)])
         return node.id if node is not None and node.leader == leader else None
 
-    def client(self) -> EtcdClient:
-        """Return the client for a request that is sent now."""
-        timeout = ETCD_TIMEOUT_SECONDS
-        return EtcdClient(self._execution, 1, endpoint=self._member(), timeout=timeout)
+    def client(self, *, is_late: bool = False) -> EtcdClient:
+        """Return the client for a request that is sent now, which may be a late write."""
+        client = EtcdClient(self._execution, 1, self._member(), ETCD_TIMEOUT_SECONDS)
+        return client._late_sender() if is_late else client
 
     def revision(self) -> int:
         """Return the revision of the member that answers."""
@@ -154,12 +154,12 @@ class EtcdService:
         return 0 if server is None else server.store.revision
 
     def compact_revision(self) -> int:
-        """Return the revision of that member's last compaction, or 0."""
+        """Return the revision of the answering member's last compaction, or 0."""
         server = self._state.server(self._answering_member())
         return 0 if server is None else server.store.compact_revision
 
     def raft_position(self) -> tuple[int, int]:
-        """Return the last index in that member's log, and its term."""
+        """Return the last index in the answering member's log, and its term."""
         node = self._state.group.node(self._answering_member())
         return (0, 1) if node is None else (node.log.last_index, node.term)
 
@@ -237,9 +237,9 @@ class EtcdService:
         self, method: str, request: OwnRequest, contents: str, *, is_late: bool = False
     ) -> Answer:
         __tracebackhide__ = True
-        if self.requires_leader and self._state.leader() is None:
+        if self.requires_leader and not self.has_leader():
             return failure(status_of(EtcdError(NO_LEADER)))
-        client = self.client()._late_sender() if is_late else self.client()
+        client = self.client(is_late=is_late)
         if isinstance(request, Compact):
             reply: object = client.compact(request.revision)
         else:
@@ -302,7 +302,7 @@ class EtcdService:
         return failure(status_of(EtcdError(AUTH_NOT_ENABLED)))
 
     def has_leader(self) -> bool:
-        """Return whether etcd is healthy."""
+        """Return whether etcd has a leader, which is its test of health."""
         return self._state.leader() is not None
 
 
@@ -318,7 +318,7 @@ def _describe_request(method: str, request: OwnRequest) -> str:
 
 
 def _message_size(request: OwnRequest) -> int:
-    """Return its bytes in protobuf. Enums and nesting make that wrong by a few bytes each."""
+    """Return a request's size in protobuf. Each enum or nesting makes it a few bytes wrong."""
     size = 0
     parts: list[Any] = [request]
     while parts:

@@ -42,7 +42,7 @@ _CALLS = {"GET": "get", "HEAD": "get", "PUT": "put", "POST": "create", "DELETE":
 _CLUSTER_HEADER = ("X-Etcd-Cluster-Id", f"{CLUSTER_ID:x}")
 
 _WORDS_BEFORE_VALUES = ("prevValue", "Compare failed", "cause", "!=")
-"""A compare and its error, ``Compare failed: [a != b]``, quote values without their key."""
+"""The words after which a value is quoted without its key, as in ``Compare failed: [a != b]``."""
 
 type _Answer = Outcome[ServerResponse]
 
@@ -93,7 +93,7 @@ class _Keys:
         self._contents = _describe_request(self._key, self._form)
 
     def serve(self) -> None:
-        """Make its call, and answer it."""
+        """Make the request a call of the procedure, and send the response."""
         __tracebackhide__ = True
         for name in ("value", "prevValue"):
             put = Put(self._key, self._form.get(name, ""))
@@ -122,7 +122,7 @@ class _Keys:
 
     def _send(self, request: KeysRequest, *, is_late: bool = False) -> _Answer:
         __tracebackhide__ = True
-        client = self._service.client()._late_sender() if is_late else self._service.client()
+        client = self._service.client(is_late=is_late)
         try:
             with self._calls.execution.as_one_step():
                 if request.is_read:
@@ -222,7 +222,7 @@ class _Keys:
 
     @property
     def _now(self) -> float:
-        return self._calls.execution.time.now
+        return self._calls.time.now
 
     def _headers(self, index: int) -> tuple[tuple[str, str], ...]:
         raft_index, term = self._service.raft_position()
@@ -239,7 +239,7 @@ class _Keys:
         return data
 
     def _encode_tree(self, node: Node, tree: Tree, *, is_recursive: bool) -> dict[str, Any]:
-        """A name that begins with an underscore is hidden."""
+        """Encode a node with its children, except those whose names begin with an underscore."""
         encode = partial(self._encode_tree, tree=tree, is_recursive=True)
         children = [
             encode(each) if is_recursive else self._encode_node(each)

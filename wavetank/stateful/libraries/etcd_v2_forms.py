@@ -38,7 +38,7 @@ class Problem(Enum):
 
 
 class KeysError(Exception):
-    """etcd answers with a ``problem`` and its ``cause``. Its store is at ``index``, or 0."""
+    """etcd's error: a ``problem``, its ``cause``, and the store's ``index`` or 0."""
 
     def __init__(self, problem: Problem, cause: str, index: int = 0) -> None:
         super().__init__(problem, cause, index)
@@ -69,17 +69,17 @@ class KeysRequest:
 
     @property
     def is_read(self) -> bool:
-        """Whether it is a read or a watch."""
+        """Whether the request is a read or a watch."""
         return self.method in ("GET", "HEAD")
 
     @property
     def has_compare(self) -> bool:
-        """Whether it depends on the key's value or index."""
+        """Whether the request depends on the key's value or index."""
         return bool(self.prev_value or self.prev_index)
 
 
 def form_of(request: IncomingRequest) -> dict[str, str]:
-    """Return the parameters. Those of the body take precedence, and then the first of a name."""
+    """Return the parameters. The body's take precedence, and then the first of each name."""
     is_form = request.headers.get("content-type", "").startswith("application/x-www-form-urlenc")
     body = request.body if is_form and request.method in ("PUT", "POST") else b""
     form: dict[str, str] = {}

@@ -34,7 +34,7 @@ class Node:
 
     @property
     def is_directory(self) -> bool:
-        """Whether it can have children."""
+        """Whether the node can have children."""
         return self.value is None
 
 
@@ -51,13 +51,12 @@ class Event:
     is_refresh: bool = False
 
     def at(self, index: int) -> Event:
-        """Return it with the index that its write has got."""
-        return evolve(
-            self, node=evolve(self.node, created=self.node.created or index, modified=index)
-        )
+        """Return this event with the index that its write has got."""
+        node = evolve(self.node, created=self.node.created or index, modified=index)
+        return evolve(self, node=node)
 
     def concerns(self, request: KeysRequest, watch_began: int) -> bool:
-        """Return whether a watch gets it. Only the history has the hidden keys of a directory."""
+        """Return whether a watch gets this event. Only the history shows hidden keys."""
         key = self.node.key
         if self.is_refresh or key == request.key:
             return not self.is_refresh

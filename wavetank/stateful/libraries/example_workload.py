@@ -105,7 +105,7 @@ def _refuse_example(execution: Execution[Any], kind: str, key: str) -> None:
 
 
 def _is_of_example(plane: ControlPlane, start: ControlPlane, kind: str, key: str) -> bool:
-    """Return whether it is one of the example's objects, or a controller has made it for one."""
+    """Return whether an object is one of the example's, or a controller has made it for one."""
     found = plane.stored_object(kind, key)
     if found is None:
         return False
@@ -117,10 +117,8 @@ def _is_of_example(plane: ControlPlane, start: ControlPlane, kind: str, key: str
     namespace = found.metadata.namespace
     if kind == "Event":
         subject = found.involved_object
-        is_about_event = subject.kind == kind
-        return not is_about_event and _is_of_example(
-            plane, start, subject.kind, f"{namespace}/{subject.name}"
-        )
+        subject_key = f"{namespace}/{subject.name}"
+        return subject.kind != "Event" and _is_of_example(plane, start, subject.kind, subject_key)
     return any(
         _is_of_example(plane, start, owner.kind, f"{namespace}/{owner.name}")
         for owner in found.metadata.owner_references

@@ -24,7 +24,7 @@ from wavetank.stateful.libraries.grpc_calls import (
 )
 
 CALLS_USERS_FUNCTIONS = True
-"""It waits on the library's event loop, whose time is simulated."""
+"""Lets this module wait on the library's event loop, whose time is simulated."""
 
 _FAILED_WRITE = Status("INTERNAL", "Internal error from Core")
 
@@ -55,7 +55,7 @@ class Changes:
 
 
 def _send(end: ClientEnd, request: Any, too_large: Status | None = None) -> None:
-    """grpc.aio sends an empty message in the place of one that it cannot serialize."""
+    """Send a request. Like grpc.aio, send an empty message if it cannot be serialized."""
     __tracebackhide__ = True
     try:
         size = len(end.method.serialize(request))
@@ -88,7 +88,7 @@ class AsyncCall(grpc.aio.Call):  # type: ignore[misc]
         return self._end.describe()
 
     def _note_change(self) -> None:
-        """The server's task may call this, so the callbacks wait for the loop."""
+        """Wake the waiters. The server's task may be calling, so callbacks wait for the loop."""
         if self.done():
             if self._timer is not None:
                 self._timer.cancel()
@@ -101,7 +101,7 @@ class AsyncCall(grpc.aio.Call):  # type: ignore[misc]
             self._callbacks.pop(0)(self)
 
     def _in_own_loop(self, function: Callable[[], object]) -> None:
-        """Nothing is sent unless the channel's loop runs."""
+        """Call a function in the channel's loop, so that nothing is sent unless that loop runs."""
         __tracebackhide__ = True
         if asyncio._get_running_loop() is self._loop:
             function()
@@ -114,7 +114,7 @@ class AsyncCall(grpc.aio.Call):  # type: ignore[misc]
             await self._changes.wait(self._loop, is_ready)
 
     async def _wait_or_cancel(self, is_ready: Callable[[], bool]) -> None:
-        """Cancelling the task that waits for a response cancels the call."""
+        """Wait for a response, and cancel the call if the waiting task is cancelled."""
         __tracebackhide__ = True
         try:
             await self._wait(is_ready)
@@ -195,7 +195,6 @@ class AsyncCall(grpc.aio.Call):  # type: ignore[misc]
 
 class _SendsOne(AsyncCall):
     def start(self, request: Any) -> None:
-        """Send the request."""
         __tracebackhide__ = True
         self._in_own_loop(partial(self._send_only, request))
 
@@ -257,7 +256,7 @@ class _SendsMany(AsyncCall):
         self._raise_if_failed()
 
     async def _write_and_yield(self, request: Any) -> None:
-        """A write takes a round of the loop, so that an endless writer does not block it."""
+        """Write, and take a round of the loop, so that an endless writer does not block it."""
         __tracebackhide__ = True
         if asyncio._get_running_loop() is not self._loop:
             await self._loop.create_future()  # asyncio raises its error about a different loop
@@ -265,7 +264,6 @@ class _SendsMany(AsyncCall):
         await asyncio.sleep(0)
 
     async def write(self, request: Any) -> None:
-        """Send a request."""
         __tracebackhide__ = True
         if self._has_iterator:
             raise grpc.aio.UsageError(_MIXED_STYLES)

@@ -20,7 +20,7 @@ from wavetank.stateful.libraries.grpc_base_channel import BaseChannel, Options
 from wavetank.stateful.libraries.grpc_calls import Method, present_runtime
 
 CALLS_USERS_FUNCTIONS = True
-"""It uses the library's event loop, whose time is simulated."""
+"""Lets this module use the library's event loop, whose time is simulated."""
 
 
 class AsyncChannel(BaseChannel, grpc.aio.Channel):  # type: ignore[misc]

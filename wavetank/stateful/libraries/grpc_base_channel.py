@@ -20,11 +20,11 @@ DEFAULT_MAX_RECEIVE_BYTES = 4 * 1024 * 1024
 """``GRPC_DEFAULT_MAX_RECV_MESSAGE_LENGTH``. By default, a channel sends messages of any size."""
 
 DEFAULT_PING_TIMEOUT_MS = 20_000
-"""That of ``grpc.keepalive_timeout_ms``. By default, a channel sends no pings."""
+"""The default of ``grpc.keepalive_timeout_ms``. By default, a channel sends no pings."""
 
 
 def _limit(options: Options, name: str, default: float) -> float:
-    """gRPC uses the first option of a name, if it is a number. A negative one is no limit."""
+    """Return the first option of this name, if it is a number. A negative one is no limit."""
     value = next((value for key, value in options if os.fsdecode(key) == name), None)
     if not isinstance(value, int):
         return default
@@ -32,7 +32,7 @@ def _limit(options: Options, name: str, default: float) -> float:
 
 
 def _keep_alive(options: Options) -> KeepAlive:
-    """gRPC closes a connection after one ping without an answer."""
+    """Return the times of a channel's pings. One without an answer closes the connection."""
     return KeepAlive(
         is_on=True,
         idle=_limit(options, "grpc.keepalive_time_ms", inf) / 1000,
@@ -65,7 +65,7 @@ class BaseChannel(ABC):
 
     @abstractmethod
     def _report_state(self) -> None:
-        """Tell those who watch the connectivity that it has changed."""
+        """Tell the subscribers or waiters that the connectivity has changed."""
 
     @abstractmethod
     def _multi_callable(self, method: Method, *, sends_many: bool) -> Any:

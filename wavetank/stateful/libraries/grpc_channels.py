@@ -71,7 +71,7 @@ class Channel(BaseChannel, grpc.Channel):  # type: ignore[misc]
             _deliver([partial(each, self._state) for each in self._subscribers])
 
     def close(self) -> None:
-        """End its calls."""
+        """Shut the channel down, and end its calls."""
         self._state = grpc.ChannelConnectivity.SHUTDOWN
         for end in self._calls:
             if not end.has_ended():

@@ -15,11 +15,11 @@ _TOO_MANY_REQUESTS = ServerResponse(
     "text/plain; charset=utf-8",
     (("Retry-After", "1"), ("X-Content-Type-Options", "nosniff")),
 )
-"""It has no Status (``tooManyRequests`` in apiserver/pkg/server/filters/server.go)."""
+"""A 429 without a Status (``tooManyRequests`` in apiserver/pkg/server/filters/server.go)."""
 
 
 def _etcd_error(when: When, seconds: float, message: str) -> ErrorStatus[Outcome[ServerResponse]]:
-    """An error of etcd has no reason (``ErrorToAPIStatus`` in responsewriters/status.go)."""
+    """Return etcd's error, without a reason (``ErrorToAPIStatus``, responsewriters/status.go)."""
     outcome = Outcome(error_response(500, message, ""), f"500 {message}", is_ok=False)
     return ErrorStatus(Interruption.INTERNAL_ERROR, when, seconds, outcome)
 
@@ -34,10 +34,7 @@ READ_ERRORS = (
     _etcd_error(When.BEFORE, QUICK_FAILURE_SECONDS, LEADER_CHANGED),
 )
 
-WRITE_ERRORS = (
-    *READ_ERRORS,
-    _etcd_error(When.AFTER, ETCD_TIMEOUT_SECONDS, REQUEST_TIMED_OUT),
-)
+WRITE_ERRORS = (*READ_ERRORS, _etcd_error(When.AFTER, ETCD_TIMEOUT_SECONDS, REQUEST_TIMED_OUT))
 
 SERVER_GONE = error_response(503, SERVER_DOWN_RESPONSE.message, SERVER_DOWN_RESPONSE.reason)
 """What the model answers in place of a server that is down. A library's connection breaks."""

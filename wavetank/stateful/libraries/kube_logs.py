@@ -6,24 +6,25 @@ from wavetank.core.traces.places import WatchBreak
 from wavetank.http_api.handler import FollowedLog
 from wavetank.http_api.wire import encode_chunk, encode_head
 from wavetank.invariants.plurals import format_count
-from wavetank.model.cluster.cluster import CLIENTS_PROCESS
 from wavetank.model.cluster.pod_logs import has_log_changed, read_log, seconds_until_log_changes
 from wavetank.model.evolve import evolve
 from wavetank.stateful.clients.network import watch_break
 from wavetank.stateful.libraries.calls import BROKEN_CONNECTION, SERVER_DOWN, Calls, Outcome
+from wavetank.stateful.libraries.kube_backend import RunBackend
 
 
 class ServedLog:
     """The log of a container that still runs."""
 
-    def __init__(self, calls: Calls, log: FollowedLog) -> None:
+    def __init__(self, calls: Calls, backend: RunBackend, log: FollowedLog) -> None:
         self._calls = calls
+        self._backend = backend
         self._content_type = log.content_type
         self._unsent = log.content.splitlines(keepends=True)
         self._stream = log.stream
 
     def serve(self, target: str) -> None:
-        """Send its lines, until it ends or the client closes the connection."""
+        """Send the log's lines, until the log ends or the client closes the connection."""
         __tracebackhide__ = True
         peer = self._calls.peer
         headers = (("Content-Type", self._content_type), ("Transfer-Encoding", "chunked"))
@@ -38,22 +39,18 @@ class ServedLog:
             if self._stream.is_over:
                 peer.send(encode_chunk(b""))
                 return
-            plane = self._calls.execution.plane
-            peer.wait(self._has_news, seconds_until_log_changes(plane, self._stream))
-
-    def _is_server_down(self) -> bool:
-        return self._calls.execution.plane.cache_for(CLIENTS_PROCESS) is None
+            peer.wait(self._has_news, seconds_until_log_changes(self._backend.plane, self._stream))
 
     def _has_news(self) -> bool:
-        if self._calls.peer.is_closed or self._is_server_down():
+        if self._calls.peer.is_closed or self._backend.is_down:
             return True
-        return has_log_changed(self._calls.execution.plane, self._stream)
+        return has_log_changed(self._backend.plane, self._stream)
 
     def _take(self) -> Outcome[list[bytes]]:
         __tracebackhide__ = True
-        if self._is_server_down():
+        if self._backend.is_down:
             return Outcome(None, SERVER_DOWN, is_ok=False)
-        new, self._stream = read_log(self._calls.execution.plane, self._stream)
+        new, self._stream = read_log(self._backend.plane, self._stream)
         lines = [*self._unsent, *new]
         self._unsent = []
         text = format_count(len(lines), "line")

@@ -28,7 +28,7 @@ _SHOWN_PARAMETERS = ("labelSelector", "fieldSelector", "resourceVersion")
 
 @memoize_recent_calls(16)
 def attributes_of(request: IncomingRequest) -> AccessAttributes:
-    """Return a request's verb and object. That of a creation is named in its body."""
+    """Return a request's verb and object. A creation names its object in the body."""
     path, _, query = request.target.partition("?")
     access = request_attributes(request.method, path, query)
     if access.verb != "create" or access.name:
@@ -66,7 +66,7 @@ def describe_request(access: AccessAttributes, request: IncomingRequest) -> str:
 
 @lru_cache(64)
 def describe_response(response: ServerResponse, *, is_write: bool) -> str:
-    """Return a response's status. That of a read also has what was read."""
+    """Return a response's status. For a read, also describe what was read."""
     body = parse_json_object(response.content.decode(errors="replace")) or {}
     if response.code >= 400:
         status = f"{response.code} {body.get('reason', '')}".strip()

@@ -34,7 +34,7 @@ from wavetank.stateful.libraries.kube_backend import RunBackend
 from wavetank.stateful.libraries.kube_texts import describe_events
 
 MAX_AWAITED_TIMEOUTS = 2
-"""A client may be waiting for the server to end its watch, until that has happened this often.
+"""The number of timeouts for which a client may be waiting for the server to end its watch.
 
 After that it evidently reopens the watch, so the server's timeout is no reason to go on waiting.
 """
@@ -55,7 +55,7 @@ class WatchHistory:
         self._timeouts[watch.route.row.name] += 1
 
     def is_reopened(self, watch: Watch) -> bool:
-        """Return whether its client only keeps opening such a watch again."""
+        """Return whether the client evidently reopens a watch of this kind after each timeout."""
         return self._timeouts[watch.route.row.name] >= MAX_AWAITED_TIMEOUTS
 
     def drop(self, watch: Watch, events: Sequence[WatchEvent]) -> None:
@@ -85,14 +85,14 @@ class ServedWatch:
         self._backend = backend
         self._stream = stream
         self._history = history
-        self._time = calls.execution.time
+        self._time = calls.time
         self._seconds = stream.seconds or MIN_WATCH_SECONDS
         self._deadline = self._time.after(self._seconds)
         self._next_bookmark = self._time.after(BOOKMARK_SECONDS) if self._watch.bookmarks else inf
         self._is_first_event = True
 
     def serve(self, target: str) -> None:
-        """Send its events, until it ends or the client closes the connection."""
+        """Send the watch's events, until the watch ends or the client closes the connection."""
         __tracebackhide__ = True
         execution = self._calls.execution
         self._calls.note_watch()
@@ -148,10 +148,10 @@ class ServedWatch:
     def _has_news(self) -> bool:
         if self._calls.peer.is_closed or self._time.now >= self._deadline:
             return True
-        return self._backend.plane.cache_for(CLIENTS_PROCESS) is None or self._has_events()
+        return self._backend.is_down or self._has_events()
 
     def _seconds_to_next_timer(self) -> float | None:
-        """Without a timer, the scheduler can conclude that the client blocks forever."""
+        """Return the time to the next bookmark or timeout, or None if the client blocks forever."""
         is_awaited = self._stream.seconds or not self._history.is_reopened(self._watch)
         moment = min(self._next_bookmark, self._deadline if is_awaited else inf)
         return None if moment == inf else max(moment - self._time.now, 0)

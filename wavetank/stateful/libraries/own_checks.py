@@ -28,7 +28,7 @@ _CLIENTS_WITH_OWN_TASKS = frozenset(("kr8s", "grpc"))
 """The request of any other client is on another task only if some code has put it there."""
 
 _WRAPPERS = frozenset(("pydantic", "anyio", "wavetank"))
-"""These can stand between a caller and its client, as the standard library can."""
+"""The packages that can stand between a caller and its client, as the standard library can."""
 
 _INSTALLATION_FOLDERS = ("site-packages", "dist-packages")
 

@@ -27,7 +27,7 @@ _INSTALLED_PACKAGES = sysconfig.get_path("purelib")
 _RECORDING_CALLS = ("append", "add", "extend", "update", "setdefault", "event", "note", "target")
 
 _UNWATCHED_MODULES = ("wavetank.", "hypothesis.", "attr.", "namedtuple_")
-"""The constructor of a named tuple has no source, so it would count as unknown user's code."""
+"""The modules that are not traced. A named tuple's constructor has no source, like unknown code."""
 
 
 @contextmanager
@@ -75,12 +75,13 @@ def only_records(function: Callable[..., Any]) -> bool:
     code = getattr(unwrap(function), "__code__", None)
     definition = code and function_at(code.co_filename, code.co_firstlineno)
     nodes = list(ast.walk(definition)) if definition else []
-    return not any(isinstance(each, ast.Assert) for each in nodes) and any(
-        last_name(each.func) in _RECORDING_CALLS
-        if isinstance(each, ast.Call)
-        else isinstance(each, ast.Attribute | ast.Subscript) and isinstance(each.ctx, ast.Store)
-        for each in nodes
-    )
+    return not any(isinstance(node, ast.Assert) for node in nodes) and any(map(_records, nodes))
+
+
+def _records(node: ast.AST) -> bool:
+    if isinstance(node, ast.Call):
+        return last_name(node.func) in _RECORDING_CALLS
+    return isinstance(node, ast.Attribute | ast.Subscript) and isinstance(node.ctx, ast.Store)
 
 
 @lru_cache(maxsize=256)
@@ -95,7 +96,7 @@ def has_check(function: Callable[..., Any]) -> bool:
 
 
 def _nodes_of(function: Callable[..., Any]) -> list[ast.AST]:
-    """Return those of a function, and of the functions of its module that it calls."""
+    """Return the syntax nodes of a function, and of the functions of its module that it calls."""
     code = getattr(unwrap(function), "__code__", None)
     definition = code and function_at(code.co_filename, code.co_firstlineno)
     return list(with_called_functions(code.co_filename, definition)) if code and definition else []

@@ -22,6 +22,8 @@ _WAITS = ("run_for(", "run_until(", "converge(", "wait(", "hosts.wait_until_", "
 """How the names of the calls that only wait begin."""
 
 
+_AFFECTING_READS = (Interruption.BROKEN_WATCH, Interruption.SILENT_WATCH, Interruption.LAG)
+
 STATE_READ = "self.state"
 """Stands for a call where a client reads the state."""
 
@@ -30,7 +32,7 @@ AFTER_FUNCTION = "wait(after the function)"
 
 
 class CallName(str):
-    """The name of a call, with its ``targets``: all text arguments, also those that it omits."""
+    """The name of a call, with its ``targets``: all text arguments, even the omitted ones."""
 
     targets: tuple[str, ...]
 
@@ -105,41 +107,37 @@ def describe_injection(
     injection: Injection, call: str, line: str, *, is_second_run: bool, victim: str
 ) -> str:
     """Return a sentence such as ``host cp2 loses power while line 24 waits``."""
-    place = injection.place
+    point = injection.place
     event = injection.describe_event(victim=victim)
-    if place.call == RESTART_CALL:
+    if point.call == RESTART_CALL:
         return f"{event} while the test is down"
-    if place.call == AFTER_FUNCTION:
-        return f"{event} {place.second:,} s after the function has returned"
-    is_rejected = injection.event in STATUS_EVENTS and place.when is When.BEFORE
+    if point.call == AFTER_FUNCTION:
+        return f"{event} {point.second:,} s after the function has returned"
+    is_rejected = injection.event in STATUS_EVENTS and point.when is When.BEFORE
     if is_rejected or injection.event is Interruption.LOST_REQUEST:
         where = f"when {line} calls {call}, which fails without an effect"
     elif injection.event is Interruption.LATE_WRITE:
         event = f"the request of {line} arrives late"
-        where = f"{place.when.value} {place.title}"
-    elif injection.event in (
-        Interruption.BROKEN_WATCH,
-        Interruption.SILENT_WATCH,
-        Interruption.LAG,
-    ):
+        where = f"{point.when.value} {point.title}"
+    elif injection.event in _AFFECTING_READS:
         where = f"when {line} calls {call}"
     elif injection.event is Interruption.DELAYS:
         where = f"from {call} on {line} onwards"
-    elif place.when is When.BEFORE and isinstance(injection.event, RejectPod):
+    elif point.when is When.BEFORE and isinstance(injection.event, RejectPod):
         where = f"once {line} calls {call}"
-    elif place.when is When.BEFORE:
+    elif point.when is When.BEFORE:
         where = f"before {line} calls {call}"
-    elif place.when is When.AFTER and is_wait(place.call):
+    elif point.when is When.AFTER and is_wait(point.call):
         where = f"after {line} has waited in {call}"
-    elif place.when is When.AFTER:
+    elif point.when is When.AFTER:
         where = f"after {call} on {line} has taken effect"
-    elif place.second:
-        where = f"while {line} waits, {place.second:,} s into {call}"
+    elif point.second:
+        where = f"while {line} waits, {point.second:,} s into {call}"
     else:
         where = f"while {line} waits, at the start of {call}"
     details = []
-    if place.number > 1:
-        details.append(f"after {format_count(place.number - 1, 'such call')}")
+    if point.number > 1:
+        details.append(f"after {format_count(point.number - 1, 'such call')}")
     if is_second_run:
         details.append("in the second run")
     return ", ".join((f"{event} {where}", *details)) + injection.describe_length()

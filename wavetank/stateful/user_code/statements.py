@@ -26,7 +26,7 @@ def statements_around(code: CodeType, line: int) -> Nesting:
 
 @lru_cache(maxsize=256)
 def _within_function(_code: CodeType, file: str, line: int) -> Nesting:
-    """The code is part of the cache's key, because a file can change."""
+    # The code is part of the cache's key, because a file can change.
     nesting: list[ast.stmt] = []
     for statement in _around(parse_file(file), line):
         if isinstance(statement, ast.FunctionDef | ast.AsyncFunctionDef):

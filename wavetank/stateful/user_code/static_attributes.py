@@ -8,7 +8,8 @@ method of a metaclass. A proxy then raises an error, connects, or imports a modu
 from __future__ import annotations
 
 import sys
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
+from operator import is_
 from types import BuiltinFunctionType, GetSetDescriptorType, MemberDescriptorType, MethodType
 from typing import Any
 
@@ -48,7 +49,7 @@ def has_member(cls: type, name: str) -> bool:
 
 
 def _is_field(member: Any) -> bool:
-    """Return whether a descriptor only reads memory. That of an extension may be a proxy's."""
+    """Return whether a descriptor only reads memory. An extension's may be a proxy's."""
     if type(member) is MemberDescriptorType:
         return True
     if type(member) is not GetSetDescriptorType:
@@ -81,6 +82,11 @@ def variables_of(value: object) -> dict[str, Any]:
     """Return the ``vars`` of an instance or a module, or else an empty dictionary."""
     variables = attribute_of(value, "__dict__")
     return variables if type(variables) is dict else {}
+
+
+def are_same_objects(first: Sequence[object], second: Sequence[object]) -> bool:
+    """Return whether two sequences have identical items. ``==`` would run the user's code."""
+    return len(first) == len(second) and all(map(is_, first, second, strict=False))
 
 
 def text_of(value: object, name: str) -> str:

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from typing import Any
 
-from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.volume_attachment import pod_claim_keys
@@ -22,7 +21,7 @@ from wavetank.stateful.execution.execution import Execution
 
 def protect_claim_in_use(execution: Execution[Any], key: str) -> None:
     """Give the claim its protection finalizer, if a scheduled pod uses it."""
-    plane = control_plane_of(execution.state)
+    plane = execution.plane
     name = PVC_PROTECTION_CONTROLLER.name
     if name in plane.config.disabled_controllers or plane.config.real_components:
         return

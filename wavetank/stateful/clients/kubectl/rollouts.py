@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from typing import Any
 
-from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.model.api.meta import condition, key_of, objects_controlled_by, with_annotation
 from wavetank.model.api.object_codec import encode_object
 from wavetank.model.api.workloads import ROLLBACK_TO_ANNOTATION
@@ -18,10 +17,7 @@ from wavetank.model.cluster.balancer import is_ready
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.edits import ObjectPatch
 from wavetank.model.controllers.autoscaling.metrics import LOAD_ANNOTATION_PREFIX
-from wavetank.model.controllers.new_replica_set import (
-    apply_rollback_annotation,
-    revision_of,
-)
+from wavetank.model.controllers.new_replica_set import apply_rollback_annotation, revision_of
 from wavetank.model.controllers.revisions import template_from_patch
 from wavetank.model.evolve import evolve
 from wavetank.stateful.clients.node_operations import MAX_STALL_SECONDS, stall_seconds
@@ -35,15 +31,16 @@ def wait_for_rollout(
     execution: Execution[Any], kind: str, key: str, timeout: int | None
 ) -> Response | None:
     """Run fairly until a rollout has ended or stalled, and return its error or None."""
+    time = execution.time
 
     def present_error() -> Response | None:
-        return _rollout_error(control_plane_of(execution.state), kind, key)
+        return _rollout_error(execution.plane, kind, key)
 
     def has_ended() -> bool:
         return (error := present_error()) is None or error.reason != STILL_WAITING
 
     if timeout is not None:
-        execution.time.run_until(has_ended, execution.time.clock + timeout)
+        time.run_until(has_ended, time.clock + timeout)
         return present_error()
     seen: set[Response | None] = set()
 
@@ -52,10 +49,10 @@ def wait_for_rollout(
 
     while not has_ended() and has_progressed():
         seen.add(present_error())
-        plane = control_plane_of(execution.state)
-        if not execution.time.run_until(has_progressed, plane.clock + MAX_STALL_SECONDS):
+        plane = execution.plane
+        if not time.run_until(has_progressed, plane.clock + MAX_STALL_SECONDS):
             # It may be waiting for any slow workload. Only this rare case reads them all.
-            execution.time.run_until(has_progressed, plane.clock + stall_seconds(plane))
+            time.run_until(has_progressed, plane.clock + stall_seconds(plane))
     return present_error()
 
 
@@ -136,13 +133,8 @@ def undo_patch(plane: ControlPlane, kind: str, key: str, revision: int) -> Objec
     else:
         template = template_from_patch(history[revision].data)
         restored = evolve(workload, spec=evolve(workload.spec, template=template))
-    body = [
-        {
-            "op": "replace",
-            "path": "/spec/template",
-            "value": encode_object(restored)["spec"]["template"],
-        }
-    ]
+    encoded = encode_object(restored)["spec"]["template"]
+    body = [{"op": "replace", "path": "/spec/template", "value": encoded}]
     annotations = _annotations_after_undo(workload, restored)
     if annotations != dict(workload.metadata.annotations):
         body.append({"op": "add", "path": "/metadata/annotations", "value": annotations})
@@ -150,10 +142,9 @@ def undo_patch(plane: ControlPlane, kind: str, key: str, revision: int) -> Objec
 
 
 def _annotations_after_undo(workload: Any, restored: Any) -> dict[str, str]:
-    """Those of ``set_load`` stand for the environment, which no undo changes."""
+    """Return the restored annotations with the present loads, which stand for the environment."""
     old = restored.metadata.annotations.items()
     present = workload.metadata.annotations.items()
     loads = {name: value for name, value in present if name.startswith(LOAD_ANNOTATION_PREFIX)}
-    return loads | {
-        name: value for name, value in old if not name.startswith(LOAD_ANNOTATION_PREFIX)
-    }
+    others = {name: value for name, value in old if not name.startswith(LOAD_ANNOTATION_PREFIX)}
+    return loads | others
