@@ -20,7 +20,7 @@ from wavetank.stateful.calls.stages import Stage
 from wavetank.stateful.calls.unwinding import failure_of_exit, is_exit_expected
 from wavetank.stateful.pass_warnings import Unreached, note_gap
 from wavetank.stateful.user_code.snapshots import copy_containers
-from wavetank.stateful.user_code.user_source import place_of
+from wavetank.stateful.user_code.user_source import position_of
 
 CALLS_USERS_FUNCTIONS = True
 """Gives a procedure that an installed package defines the simulated clock."""
@@ -79,7 +79,7 @@ class ProcedureRun(RuleRun):
         has_acted = steps > len(self.log.injected) or bool(self.log.clients)
         gap = Unreached(
             f"the procedure {self.name} always returned before it changed anything or waited "
-            f"({place_of(self._rule)}); check its conditions, or make it a @rule"
+            f"({position_of(self._rule)}); check its conditions, or make it a @rule"
         )
         note_gap(self._execution.gaps, f"procedure {self.name}", "" if has_acted else gap)
 

@@ -19,7 +19,7 @@ from wavetank.stateful.options.machine_options import MachineOptions
 from wavetank.stateful.options.machine_setup import MachineSetup
 from wavetank.stateful.options.rule_options import RuleOptions
 from wavetank.stateful.pass_warnings import is_plain_test
-from wavetank.stateful.user_code.user_source import place_of
+from wavetank.stateful.user_code.user_source import position_of
 
 
 @frozen(kw_only=True)
@@ -107,7 +107,7 @@ def facts_of(own: MachineDefinitions, options: MachineOptions, setup: MachineSet
         invariants=len(checks) + len(names),
         own_invariants=names,
         shared=frozenset(_shared_names(own, options, declared)),
-        places={name: place_of(each.function) for name, each in members.items()},
+        places={name: position_of(each.function) for name, each in members.items()},
         declared_claims=tuple(each.name for each in checks if is_user_declared(each)),
         own_targets=frozenset(each.name for each in targets if is_user_declared(each)),
         rule_options=own.rule_options,
