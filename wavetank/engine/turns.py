@@ -135,9 +135,9 @@ class Engine:
         self._patience = patience * PATIENCE
         self._background = background
         self._accounts: dict[Search[Any], _Account] = {}
-        self._active: list[_Account] = []
+        self._active: list[_Account] = []  # the background's, and those of the present `play`
         self._record = _Record()
-        self._sampled = 0.0
+        self._spent_on_samples = 0.0
 
     def play[F](self, searches: Sequence[Search[F]]) -> F | None:
         """Return the first failure, or None once none of these searches may play a further run.
@@ -152,12 +152,12 @@ class Engine:
 
     def restore_budget(self) -> None:
         """Give a whole budget to searches that replace the earlier ones, as on a wider slice."""
-        self._sampled = 0
+        self._spent_on_samples = 0
 
     def upcoming(self) -> Iterator[Any]:
         """Yield what workers need for the runs that will probably be played, the next one first."""
         work = self._record.mean_work
-        left = self._budget - self._sampled
+        left = self._budget - self._spent_on_samples
         forecasts = (self._forecast(each, work) for each in self._active)
         for _, is_core, run in merge(*forecasts, key=itemgetter(0)):
             if not is_core:
@@ -171,7 +171,9 @@ class Engine:
             return
         price = self._price(account, work)
         for earlier, run in zip(count(), offer.upcoming()):
-            if not offer.is_core and account.charged + earlier * price >= self._most(account):
+            if not offer.is_core and account.charged + earlier * price >= self._share_of_budget(
+                account
+            ):
                 return
             yield account.turn_after(work + earlier * price), offer.is_core, run
 
@@ -179,38 +181,44 @@ class Engine:
         """Return the account whose turn it is, or None if none of ``searches`` may play."""
         own = [self._account_of(each) for each in searches]
         self._active = list(dict.fromkeys(map(self._account_of, (*self._background, *searches))))
-        budget = self._budget
-        if self._background and searches is not self._background:
-            budget *= 1 - BUDGET_KEPT
-        if any(self._may_play(account, self._sampled < budget) for account in own):
-            return self._first_in_turn(budget)
+        will_background_follow = bool(self._background) and searches is not self._background
+        limit = self._budget * (1 - BUDGET_KEPT) if will_background_follow else self._budget
+        if any(self._may_play(account, limit) for account in own):
+            return self._first_in_turn(limit)
         has_grown = len(searches) != len(own)  # a search may add others when asked for an offer
         return self._next_account(searches) if has_grown else None
 
-    def _first_in_turn(self, budget: float) -> _Account:
+    def _first_in_turn(self, limit: float) -> _Account:
         """Return the active account that may play, and has used the least of its share."""
         work = self._record.mean_work
         in_turn = sorted(self._active, key=lambda account: account.turn_after(work))
-        has_budget_beside_core = self._sampled < BUDGET_BESIDE_CORE * self._budget
         for account in in_turn:
             begins_last = account.search.begins_after == inf
-            if not begins_last and self._may_play(account, has_budget_beside_core):
+            if not begins_last and self._may_play(account, BUDGET_BESIDE_CORE * self._budget):
                 return account
         # The core has nothing to play, so the rest of the budget and the last searches are free.
-        return next(each for each in in_turn if self._may_play(each, self._sampled < budget))
+        return next(each for each in in_turn if self._may_play(each, limit))
 
     def _account_of(self, search: Search[Any]) -> _Account:
         if search not in self._accounts:
             self._accounts[search] = _Account(search)
         return self._accounts[search]
 
-    def _may_play(self, account: _Account, has_budget: bool) -> bool:
+    def _may_play(self, account: _Account, limit: float) -> bool:
+        """Return whether a search has an offer of the core, or a sample within a ``limit``."""
+        if (offer := self._fetch_offer(account)) is None:
+            return False
+        is_within_share = account.charged < self._share_of_budget(account)
+        return offer.is_core or (is_within_share and self._spent_on_samples < limit)
+
+    def _fetch_offer(self, account: _Account) -> Offer[Any] | None:
+        """Return a search's pending offer. Without one, ask it for a plan that is not played."""
         while account.offer is None:
             if (offer := next(account.search.offers, None)) is None:
-                return False
+                return None
             if offer.plan not in self._record.plans:
                 account.offer = offer
-        return account.offer.is_core or (has_budget and account.charged < self._most(account))
+        return account.offer
 
     def _play_offer(self, account: _Account) -> Any:
         offer = account.offer
@@ -236,18 +244,18 @@ class Engine:
             account.charged += played.work
         else:
             price = self._price(account, played.work)
-            self._sampled += price
+            self._spent_on_samples += price
             account.charged += price
         return played.failure
 
     def _price(self, account: _Account, work: float) -> float:
         return work * (1 + account.stale / max(self._patience * self._record.work, 1))
 
-    def _most(self, account: _Account) -> float:
+    def _share_of_budget(self, account: _Account) -> float:
         return account.search.share * self._budget
 
     def _describe(self, search: Search[Any], played: int) -> str:
         runs = format_count(played, "run")
         if self._budget > 0:
-            runs += f", {min(self._sampled / self._budget, 1):.0%} of the budget"
+            runs += f", {min(self._spent_on_samples / self._budget, 1):.0%} of the budget"
         return with_brief(f"{runs}; {search.title}", runs)

@@ -15,9 +15,10 @@ MACHINE_KEY = pytest.StashKey[Any]()
 """The value of ``tank``, during a run."""
 
 LATE_FIXTURE_KEY = pytest.StashKey["pytest.FixtureDef[Any]"]()
-"""A fixture with a wider scope that a run has been the first to request."""
+"""A fixture with a wider scope that a run was the first to request (``searched_tests.py``)."""
 
 FIXTURE_ERROR_KEY = pytest.StashKey[BaseException]()
+"""The exception of a fixture in a run (``function_runs.py``), for the report of the test."""
 
 _PLUGIN = "wavetank.plugin.plugin"
 
@@ -29,7 +30,7 @@ def is_searched(item: pytest.Item) -> bool:
     for each in reversed(private_api.fixture_definitions(item).get(TANK, ())):
         if each.func.__module__ == _PLUGIN:
             return True
-        if TANK not in each.argnames:
+        if TANK not in each.argnames:  # an override that does not build on wavetank's
             break
     return False
 

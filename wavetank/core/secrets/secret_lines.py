@@ -1,4 +1,4 @@
-"""The short lines of values that have several, and their removal from messages.
+"""Hides the short lines of a secret value of several lines, where a message quotes two in a row.
 
 Any file may have a line such as ``port: 80``, so only its surroundings show that a message quotes
 the value. The pytest plugin imports this in every run, so it must not import the simulator.
@@ -14,10 +14,10 @@ from itertools import pairwise
 from wavetank.core.secrets.secret_annotations import MIN_FRAGMENT_LENGTH, REDACTED
 
 NEIGHBOURING_LINES: set[tuple[str, str]] = set()
-"""Each line and the next one, if either is short. A message that has both quotes their value."""
+"""The pairs of successive lines in secret values, of which at least one line is short."""
 
 _MIN_PAIR_LENGTH = 4
-"""Any message may have two shorter lines, as in ``1, 2``."""
+"""The fewest characters of a pair. Any message may have a shorter one, as in ``1, 2``."""
 
 _WORD_CHARACTER = re.compile(r"\w")
 _START = r"(?:(?<!\w)|(?<=\\[nrt]))"
@@ -46,7 +46,7 @@ def register_neighbours(lines: Iterable[str]) -> None:
 
 
 def hide_neighbouring_lines(text: str) -> str:
-    """Return a text without the lines that stand beside their neighbours."""
+    """Return a text in which each quoted pair of a secret's lines is redacted."""
     parts = []
     position = 0
     for start, stop in sorted(_spans_of_neighbours(text)):

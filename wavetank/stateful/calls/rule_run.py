@@ -47,9 +47,12 @@ class RuleRun:
 
     - ``began``: the clock when the rule was called.
     - ``calls``: records the calls that the rule makes.
-    - ``process``, ``runtime``: those of a procedure, once it has started. A plain rule has none.
-    - ``halting``: surrounds each function through which the exception of a kill could reach the
-      user's code.
+    - ``stopper``: ends the rule with an exception that its code cannot swallow.
+    - ``errors``: tells an error of the rule's own code from the violation of a claim.
+
+    The other members serve the parts that every rule shares, and are empty in a plain rule: a
+    procedure's ``process``, ``runtime`` and ``clients``, the ``stage`` of a test function, and
+    ``halting``, which keeps the exception of a kill from the user's code.
     """
 
     is_procedure: ClassVar[bool] = False
@@ -130,10 +133,10 @@ class RuleRun:
         except BaseException as raised:
             if not self.is_stopped or isinstance(raised, INTERRUPTS):
                 raise
-        unwind = self.stopper.take()
+        unwind = self.stopper.take()  # the rule was stopped, whether or not its code let that pass
         self.warn_of_handler(unwind)
-        if (error := unwind.error) is not None:
-            raise error.with_traceback(error.__traceback__ or unwind.origin or unwind.__traceback__)
+        if unwind.error is not None:
+            raise unwind.error_with_traceback()
         return KILLED
 
     def _finish(self) -> None:
@@ -142,7 +145,7 @@ class RuleRun:
         self.log.place_list = self.injector.place_list
 
     def _handle_own_error(self, error: BaseException) -> None:
-        """Turn an error that follows a fault into a warning. A plain rule need not survive one."""
+        """Discard the run with a warning if a fault came first. A rule need not survive one."""
         __tracebackhide__ = True
         if any(each.interruption is not Interruption.LAG for each in self.log.injected):
             self.errors.discard_run(error)
@@ -193,7 +196,7 @@ class RuleRun:
     # Warnings.
 
     def warn(self, key: str, problem: str) -> None:
-        """Give a pass a warning, and a failure a line."""
+        """Report a problem of the rule's code: as a warning of a pass, or in a failure's report."""
         text = self.log.warnings.setdefault(key, f"{self.name} {problem}")
         self._execution.gaps[f"{key} in {self.name}"] = text
 

@@ -66,7 +66,8 @@ class StateClaim(Claim):
         result = self.function(state)
         if result is False:
             raise AssertionError(f"{self._source} is false")
-        if result is not True and (result is not None or _returns_value(self.function)):
+        has_passed_by_asserting = result is None and not _returns_value(self.function)
+        if result is not True and not has_passed_by_asserting:
             raise BadInput(
                 f"{self._source.position()}: claim: {self._name} returned {result!r:.60}; it must "
                 "assert, or return True or False"
@@ -82,8 +83,7 @@ class StateClaim(Claim):
         def check(machine: ModelMachine[Any]) -> None:
             __tracebackhide__ = True
             if self.evaluate(machine.state):
-                checker = machine._wavetank.own_invariants
-                checker.asserted.add(name)
+                machine._wavetank.own_invariants.note_asserted(name)
 
         check.__doc__ = _innermost(self.function).__doc__ if self._name != UNNAMED else None
         vars(check)["__wrapped__"] = _innermost(self.function)  # reports name its lines and queries
@@ -95,7 +95,7 @@ def _innermost(function: Callable[..., Any]) -> Callable[..., Any]:
 
 
 def _returns_value(function: Callable[..., Any]) -> bool:
-    """Return whether a function gives its verdict as a result, so that None is none."""
+    """Return whether a function only returns its verdict. A result of None is then a mistake."""
     code = getattr(_innermost(function), "__code__", None)
     return code is not None and _has_only_results(code)
 

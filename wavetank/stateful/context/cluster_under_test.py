@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import AbstractContextManager
 from typing import Any
 
 from attrs import evolve
@@ -103,6 +104,10 @@ class ClusterUnderTest:
         """Start again as :meth:`restart_if_narrow` does, if even a failure would not count."""
         if self.uses.has_wrong_start:
             self.restart_if_narrow()
+
+    def unsliced(self) -> AbstractContextManager[object]:
+        """Give the block's instances the whole cluster, even while a slice is being searched."""
+        return self.setups.reduced(None)
 
     def setup(self) -> MachineSetup:
         """Return the set-up with the shortest durations and the default placement."""

@@ -9,6 +9,7 @@ from hypothesis import strategies as st
 
 from wavetank.stateful.calls.failure_kinds import CallNotEnabled, InvalidScript
 from wavetank.stateful.conditions import holds
+from wavetank.stateful.execution.rule_entries import call_rule
 from wavetank.stateful.execution.run_arguments import Argument
 from wavetank.stateful.execution.scripts import MachineScript, RuleInvocation
 from wavetank.stateful.hypothesis_api.strategy_values import example_records
@@ -51,7 +52,7 @@ def call_without_hypothesis(
     rule = execution.definitions.rules[planned.rule]
     call = run_arguments.record_call(planned, arguments)
     values = {name: each.value for name, each in arguments.items()}
-    result = execution.call_rule(call, rule.function, values)
+    result = call_rule(machine, call, rule.function, values)
     run_arguments.bundles.add_result(call, rule.targets, result)
     execution.check_invariants()
 

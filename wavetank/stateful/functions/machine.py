@@ -25,7 +25,7 @@ from wavetank.stateful.options.definitions import definitions_of
 from wavetank.stateful.options.mistakes import check_function, option_names
 from wavetank.stateful.options.other_classes import describe_foreign_option
 from wavetank.stateful.options.rule_options import RuleOptions
-from wavetank.stateful.pass_warnings import FUNCTION_ATTRIBUTE, causes_of
+from wavetank.stateful.pass_warnings import FUNCTION_ATTRIBUTE, warn_if_test_passes
 from wavetank.stateful.procedures import declare_procedure, procedure_options
 from wavetank.stateful.user_code.user_source import is_library_class
 
@@ -68,12 +68,12 @@ def machine_of(
         "__qualname__": test.title,
         "__module__": test.module,
         "__firstlineno__": unwrap(function).__code__.co_firstlineno,
-        # What reads the code of a class follows this member. A bare tuple's claims would apply.
-        "_inputs": partial(tuple, (function, *test.inputs)),
+        "_inputs": _as_inert_member((function, *test.inputs)),
     }
     machine: MachineClass = type(test.title.rpartition("::")[2], (base,), members)
-    machine._wavetank_has_address = _has_servers(machine)
-    causes_of(machine).update(check_function(function))
+    machine._wavetank_has_address = _can_have_address(machine)
+    for doubtful_code in check_function(function):
+        warn_if_test_passes(machine, doubtful_code)
     return machine
 
 
@@ -143,7 +143,18 @@ def _as_methods(base: MachineClass) -> dict[str, Any]:
     return {name: unwrap(own.rules[name].function) for name in own.rule_options}
 
 
-def _has_servers(machine: MachineClass) -> bool:
-    """Return whether a class can have servers. A later start would interrupt a fixture."""
+def _as_inert_member(values: tuple[object, ...]) -> object:
+    """Wrap a test's code and inputs, so that ``SharedState`` finds them through the class.
+
+    In a bare tuple, a claim that is a parameter of the test would apply from the run's start.
+    """
+    return partial(tuple, values)
+
+
+def _can_have_address(machine: MachineClass) -> bool:
+    """Return whether client libraries can reach a class's model.
+
+    If so, each run has the address from its start, and no first request restarts the search.
+    """
     has_url = hasattr(machine, "api_url") or hasattr(machine, "etcd_url")
     return has_url and machine.model != NetworkMachine.model

@@ -3,6 +3,9 @@
 The timelines lead, since their searches depend on the slice, and the others take turns between
 them. To add a search, write ``begin`` and ``repeat`` in a module here, and list them in
 ``SEARCHES``.
+
+An ``assume()`` in a machine's ``__init__`` raises ``UnsatisfiedAssumption`` in whichever search
+constructs an instance. Only a random run can draw again, so the others ignore that instance.
 """
 
 from __future__ import annotations
@@ -101,7 +104,7 @@ def _find_failure(test: MachineTest, wanted: settings) -> SearchFailure | None:
     if Phase.generate not in wanted.phases:
         if has_passed_record or RANDOM_RUNS not in names:
             return None
-        names = [RANDOM_RUNS]  # Hypothesis repeats a blob, or else skips the test
+        names = [RANDOM_RUNS]  # Hypothesis repeats @reproduce_failure, or else skips the test
     if (failed := _search(test, wanted, names)) is None:
         test.cluster.determinism.repeat_first_run(repeat_script)
         add_controllers_to_summary(test)
@@ -142,7 +145,7 @@ def _repeat(test: MachineTest, wanted: settings, record: FailureRecord) -> Searc
                 failure = failed.failure
     except (BadInput, OutsideSlice) as error:  # the manifests or the code have changed since
         failure = SearchFailure(BadInput(str(error)))
-    if test.uses.has_wrong_start:
+    if test.uses.has_wrong_start:  # the code now needs another set-up than the record's
         failure = None
     if failure is None or not failure.is_counterexample:
         test.cluster.allow(allowed)
@@ -172,7 +175,7 @@ def _play(test: MachineTest, wanted: settings, names: Sequence[str]) -> None:
     """Let the searches with these names take turns. Raises ``_Failed``."""
     searches: list[Search[Never]] = []
     for name in (name for name in SEARCHES if name in names):
-        with suppress(UnsatisfiedAssumption):  # from __init__, so only a random run can begin
+        with suppress(UnsatisfiedAssumption):
             for search in SEARCHES[name].begin(test, wanted):
                 offers = _on_whole_cluster(test, name, search)
                 searches.append(Search(search.title, offers, search.share, search.begins_after))
@@ -180,7 +183,7 @@ def _play(test: MachineTest, wanted: settings, names: Sequence[str]) -> None:
     with suppress(UnsatisfiedAssumption):
         if TIMELINES in names and (failure := failure_in_timelines(test, wanted, engine)):
             raise _Failed(TIMELINES, failure)
-    test.random_runs.release()
+    test.random_runs.release()  # the timelines have decided how many are needed
     engine.play(searches)
 
 
@@ -191,7 +194,7 @@ def _on_whole_cluster(
 
     def play(offer: Offer[SearchFailure]) -> Played[Never]:
         played = Played[SearchFailure]()
-        with test.cluster.setups.reduced(None), suppress(UnsatisfiedAssumption):
+        with test.cluster.unsliced(), suppress(UnsatisfiedAssumption):
             played = offer.play()
         if played.failure is not None:
             raise _Failed(name, played.failure)
@@ -200,6 +203,6 @@ def _on_whole_cluster(
 
     while True:
         offer = None
-        with test.cluster.setups.reduced(None), suppress(UnsatisfiedAssumption):
+        with test.cluster.unsliced(), suppress(UnsatisfiedAssumption):
             offer = next(search.offers, None)
         yield None if offer is None else Offer(partial(play, offer), offer.is_core, offer.plan)
