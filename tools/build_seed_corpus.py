@@ -51,7 +51,6 @@ from wavetank.search.scenarios.seed_corpus import (
     EXTENDED_SEEDS_FILE,
     SEEDS_FOLDER,
     Scenario,
-    format_scenarios,
     seed_tiers,
 )
 
@@ -415,6 +414,11 @@ def parse_options(words: Sequence[str] | None = None) -> argparse.Namespace:
     if not 0 <= options.part[0] < options.part[1]:
         parser.error("--part I N: expected I from 0 to N - 1")
     return options
+
+
+def format_scenarios(scenarios: list[Scenario]) -> str:
+    """Return the text of a seed file."""
+    return "".join(f"{each.to_json()}\n" for each in scenarios)
 
 
 def main(build: Build) -> int:

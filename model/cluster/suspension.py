@@ -13,7 +13,7 @@ from wavetank.model.apiserver.api_server import InFlightRequest
 from wavetank.model.apiserver.atomic_runner import HandlerProgress, run_until_next_write
 from wavetank.model.apiserver.requests import Get, List
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.process_actions import Send, why_not_send_request
+from wavetank.model.cluster.process_actions import why_not_send_request
 from wavetank.model.cluster.programs import OfProgram, ProgramSelector, describe_request
 from wavetank.model.cluster.request_handling import get_or_start_handler, with_request_handler
 from wavetank.model.evolve import evolve
@@ -37,10 +37,6 @@ class SuspendHandler(OfProgram):
     def sentence(self) -> str:
         request = describe_request(self.process, self.key)
         return f"the API server reads for {request}, and is suspended before its write"
-
-    def resumed_by(self) -> Send:
-        """Return the action that resumes the handler. A driver delays it to prolong the race."""
-        return Send(self.process, self.key)
 
 
 def can_suspend_handler(plane: ControlPlane) -> bool:

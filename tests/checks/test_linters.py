@@ -6,13 +6,12 @@ import pytest
 
 from tests.checks.pairs import PAIRS, REFUSALS, Pair
 from tests.checks.small_inputs import suspected_findings as all_suspected
-from tests.docs.linters import PAGE, page
+from tests.docs.linters import PAGE, POLICY_CHECKS, page
 from wavetank.checks.isolated_trials import plan_trials
 from wavetank.checks.linters import (
     CHECKS_BY_FINDING,
     HARMLESS_CHECKS,
     INVALID_MANIFEST,
-    POLICY_CHECKS,
     linter_checks_for,
 )
 from wavetank.checks.operation_findings import merge_findings

@@ -14,12 +14,33 @@ from wavetank.checks.linters import (
     KUBE_LINTER,
     KUBE_SCORE,
     POLARIS,
-    POLICY_CHECKS,
     ChecksByTool,
+    checks_by_linter,
 )
 
 PAGE = ROOT / "docs" / "reference" / "findings.md"
 TOOLS = KUBE_LINTER, KUBE_SCORE, POLARIS
+
+POLICY_CHECKS: ChecksByTool = checks_by_linter(
+    "access-to-create-pods access-to-secrets cluster-admin-role-binding default-service-account "
+    "deprecated-service-account-field docker-sock drop-net-raw-capability env-var-secret "
+    "exposed-services host-ipc host-pid no-read-only-root-fs non-isolated-pod "
+    "privilege-escalation-container privileged-container privileged-ports read-secret-from-env-var "
+    "required-annotation-email required-label-owner run-as-non-root scc-deny-privileged-container "
+    "sensitive-host-mounts sorted-keys ssh-port unsafe-proc-mount unsafe-sysctls use-namespace "
+    "wildcard-in-rules writable-host-mount",
+    "container-security-context-user-group-id container-security-context-privileged "
+    "container-security-context-readonlyrootfilesystem container-seccomp-profile pod-networkpolicy "
+    "service-type",
+    "automountServiceAccountToken clusterrolePodExecAttach clusterrolebindingClusterAdmin "
+    "clusterrolebindingPodExecAttach dangerousCapabilities hostIPCSet hostPIDSet hostPathSet "
+    "hostProcess insecureCapabilities linuxHardening metadataAndInstanceMismatched "
+    "missingNetworkPolicy notReadOnlyRootFilesystem privilegeEscalationAllowed procMount "
+    "rolePodExecAttach rolebindingClusterAdminClusterRole rolebindingClusterAdminRole "
+    "rolebindingClusterRolePodExecAttach rolebindingRolePodExecAttach runAsPrivileged "
+    "runAsRootAllowed sensitiveConfigmapContent sensitiveContainerEnvVar tlsSettingsMissing",
+)
+"""Checks about permissions, isolation or style, which cause no failure in a simulation."""
 
 INTRODUCTION = """\
 # Finding ids and linter equivalents

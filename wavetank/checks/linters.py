@@ -22,7 +22,7 @@ INVALID_MANIFEST = "the API server refuses the manifest"
 ChecksByTool = Mapping[str, tuple[str, ...]]
 
 
-def _checks_by_linter(
+def checks_by_linter(
     kube_linter: str = "", kube_score: str = "", polaris: str = ""
 ) -> ChecksByTool:
     """Return the checks by linter, from a space-separated list for each."""
@@ -31,64 +31,62 @@ def _checks_by_linter(
 
 
 CHECKS_BY_FINDING: Mapping[str, ChecksByTool] = {
-    "a drain is an outage": _checks_by_linter(
+    "a drain is an outage": checks_by_linter(
         "minimum-three-replicas hpa-minimum-three-replicas",
         "deployment-replicas horizontalpodautoscaler-replicas",
         "deploymentMissingReplicas hpaMinAvailability",
     ),
-    "a drain of two nodes at once is an outage": _checks_by_linter(
+    "a drain of two nodes at once is an outage": checks_by_linter(
         "",
         "deployment-has-poddisruptionbudget statefulset-has-poddisruptionbudget",
         "missingPodDisruptionBudget",
     ),
-    "a budget blocks every drain": _checks_by_linter(
+    "a budget blocks every drain": checks_by_linter(
         "pdb-max-unavailable pdb-min-available",
         "poddisruptionbudget-has-policy",
         "pdbDisruptionsIsZero pdbMinAvailableGreaterThanHPAMinReplicas",
     ),
-    "a drain waits for pods that fail": _checks_by_linter("pdb-unhealthy-pod-eviction-policy"),
-    "the loss of a node is an outage": _checks_by_linter(
+    "a drain waits for pods that fail": checks_by_linter("pdb-unhealthy-pod-eviction-policy"),
+    "the loss of a node is an outage": checks_by_linter(
         "no-anti-affinity",
         "deployment-has-host-podantiaffinity statefulset-has-host-podantiaffinity",
     ),
-    "the loss of a zone is an outage": _checks_by_linter(polaris="topologySpreadConstraint"),
-    "a rollout takes all pods at once": _checks_by_linter(
+    "the loss of a zone is an outage": checks_by_linter(polaris="topologySpreadConstraint"),
+    "a rollout takes all pods at once": checks_by_linter(
         "no-rolling-update-strategy", "deployment-strategy"
     ),
-    "requests fail during a rollout": _checks_by_linter(
+    "requests fail during a rollout": checks_by_linter(
         "no-readiness-probe", "pod-probes", "readinessProbeMissing"
     ),
-    "a rollout never completes": _checks_by_linter(
-        "host-network", "", "hostNetworkSet hostPortSet"
-    ),
-    "a service selects nobody": _checks_by_linter("dangling-service", "service-targets-pod"),
-    "an ingress leads nowhere": _checks_by_linter("dangling-ingress", "ingress-targets-service"),
-    "an autoscaler scales nothing": _checks_by_linter(
+    "a rollout never completes": checks_by_linter("host-network", "", "hostNetworkSet hostPortSet"),
+    "a service selects nobody": checks_by_linter("dangling-service", "service-targets-pod"),
+    "an ingress leads nowhere": checks_by_linter("dangling-ingress", "ingress-targets-service"),
+    "an autoscaler scales nothing": checks_by_linter(
         "dangling-horizontalpodautoscaler", "horizontalpodautoscaler-has-target"
     ),
-    "an autoscaler never scales": _checks_by_linter(polaris="hpaMaxAvailability"),
-    "an autoscaler fights the manifest": _checks_by_linter(
+    "an autoscaler never scales": checks_by_linter(polaris="hpaMaxAvailability"),
+    "an autoscaler fights the manifest": checks_by_linter(
         "", "deployment-targeted-by-hpa-does-not-have-replicas-configured"
     ),
-    "an autoscaler cannot measure": _checks_by_linter(
+    "an autoscaler cannot measure": checks_by_linter(
         "unset-cpu-requirements", "container-resources", "cpuRequestsMissing"
     ),
-    "a quota refuses pods": _checks_by_linter(
+    "a quota refuses pods": checks_by_linter(
         "unset-memory-requirements",
         "",
         "memoryRequestsMissing memoryLimitsMissing cpuLimitsMissing",
     ),
-    "a pod needs what is not there": _checks_by_linter(
+    "a pod needs what is not there": checks_by_linter(
         "non-existent-service-account env-value-from"
     ),
-    "pods cannot be found by name": _checks_by_linter("", "statefulset-has-servicename"),
-    "a probe asks a port that nobody lists": _checks_by_linter(
+    "pods cannot be found by name": checks_by_linter("", "statefulset-has-servicename"),
+    "a probe asks a port that nobody lists": checks_by_linter(
         "liveness-port readiness-port startup-port"
     ),
-    "a container that hangs stays": _checks_by_linter(
+    "a container that hangs stays": checks_by_linter(
         "no-liveness-probe", "", "livenessProbeMissing"
     ),
-    INVALID_MANIFEST: _checks_by_linter(
+    INVALID_MANIFEST: checks_by_linter(
         "mismatching-selector invalid-target-ports no-extensions-v1beta restart-policy",
         "deployment-pod-selector-labels-match-template-metadata-labels "
         "statefulset-pod-selector-labels-match-template-metadata-labels "
@@ -131,7 +129,7 @@ FIELD_BY_CHECK: Mapping[str, str] = {
 Most findings have several causes.
 """
 
-HARMLESS_CHECKS: ChecksByTool = _checks_by_linter(
+HARMLESS_CHECKS: ChecksByTool = checks_by_linter(
     "latest-tag job-ttl-seconds-after-finished "
     "duplicate-env-var priority-class-name no-node-affinity dnsconfig-options "
     "dangling-networkpolicy dangling-networkpolicypeer-podselector dangling-servicemonitor",
@@ -143,27 +141,6 @@ HARMLESS_CHECKS: ChecksByTool = _checks_by_linter(
     "tagNotSpecified pullPolicyNotAlways priorityClassNotSet",
 )
 """Checks about possible failures, none of which occurs in what is explored here."""
-
-POLICY_CHECKS: ChecksByTool = _checks_by_linter(
-    "access-to-create-pods access-to-secrets cluster-admin-role-binding default-service-account "
-    "deprecated-service-account-field docker-sock drop-net-raw-capability env-var-secret "
-    "exposed-services host-ipc host-pid no-read-only-root-fs non-isolated-pod "
-    "privilege-escalation-container privileged-container privileged-ports read-secret-from-env-var "
-    "required-annotation-email required-label-owner run-as-non-root scc-deny-privileged-container "
-    "sensitive-host-mounts sorted-keys ssh-port unsafe-proc-mount unsafe-sysctls use-namespace "
-    "wildcard-in-rules writable-host-mount",
-    "container-security-context-user-group-id container-security-context-privileged "
-    "container-security-context-readonlyrootfilesystem container-seccomp-profile pod-networkpolicy "
-    "service-type",
-    "automountServiceAccountToken clusterrolePodExecAttach clusterrolebindingClusterAdmin "
-    "clusterrolebindingPodExecAttach dangerousCapabilities hostIPCSet hostPIDSet hostPathSet "
-    "hostProcess insecureCapabilities linuxHardening metadataAndInstanceMismatched "
-    "missingNetworkPolicy notReadOnlyRootFilesystem privilegeEscalationAllowed procMount "
-    "rolePodExecAttach rolebindingClusterAdminClusterRole rolebindingClusterAdminRole "
-    "rolebindingClusterRolePodExecAttach rolebindingRolePodExecAttach runAsPrivileged "
-    "runAsRootAllowed sensitiveConfigmapContent sensitiveContainerEnvVar tlsSettingsMissing",
-)
-"""Checks about permissions, isolation or style, which cause no failure in a simulation."""
 
 
 def linter_checks_for(cause: str) -> tuple[str, ...]:

@@ -22,7 +22,7 @@ from wavetank.plugin.tank_fixture import is_searched
 from wavetank.plugin.trace_origins import REPLAY_KEY, expects_failure
 from wavetank.stateful.base import MachineClass
 from wavetank.stateful.functions.function import SearchedFunction
-from wavetank.stateful.functions.machine import machine_of_trace
+from wavetank.stateful.functions.machine import machine_of
 from wavetank.stateful.unittest_case import REPLAY_IN_PLACE
 
 
@@ -66,7 +66,7 @@ class Replay:
     def _replay_function(self, test: SearchedFunction) -> None:
         __tracebackhide__ = True
         with ending_on_interrupt():
-            self._work(machine_of_trace(test, self.trace))
+            self._work(machine_of(test, trace=self.trace))
 
     def _replay_machine(self, machine: MachineClass) -> bool:
         """Replay the trace if it belongs to this machine, and return whether it does."""

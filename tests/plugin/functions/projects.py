@@ -62,11 +62,13 @@ class Session(NamedTuple):
         assert not wrong, "\n\n".join(f"{name} {text}" for name, text in wrong.items())
 
 
-def run_project(folder, source, *options, conftest=""):
+def run_project(folder, source, *options, conftest="", seed=1):
     (folder / "pytest.ini").write_text("[pytest]\n")
     (folder / "conftest.py").write_text(CONFTEST + textwrap.dedent(conftest))
     (folder / "test_project.py").write_text(HEADER + textwrap.dedent(source))
-    defaults = "--tank-fix-seconds=0", "--tank-jobs=1", "--hypothesis-seed=1"
+    defaults = ["--tank-fix-seconds=0", "--tank-jobs=1"]
+    if seed is not None:  # it also switches the example database off
+        defaults.append(f"--hypothesis-seed={seed}")
     result = run_pytest_in_fork(folder, *defaults, *options, "test_project.py")
     found = json.loads((folder / "outcomes.json").read_text())
     records = [json.loads(each.read_text())["machine"] for each in folder.glob("traces/*.json")]

@@ -1,6 +1,7 @@
 """A claim belongs to the run that makes it."""
 
 import json
+from zlib import crc32
 
 import pytest
 
@@ -82,11 +83,52 @@ def test_a_trace_whose_claim_has_a_checksum_replays(tmp_path):
     (file,) = tmp_path.glob("traces/*.json")
     trace = json.loads(file.read_text())
     assert trace["invariant"] == "condition"
-    file.write_text(json.dumps(trace | {"invariant": "condition_0123abcd"}))
+    identity = b"condition(within=10) tank.claim(lambda state: read(tank) == 1, within=limit)"
+    name = f"condition_{crc32(identity):08x}"
+    file.write_text(json.dumps(trace | {"invariant": name}))
     failed = run_pytest_in_fork(tmp_path, "-k", "json")
     failed.assert_outcomes(failed=1, deselected=1)
-    assert "condition: " not in failed.stdout.str()  # as it would for another check
+    assert "condition:" not in failed.stdout.str()  # as it would for another check
 
     test = tmp_path / "test_project.py"
     test.write_text(test.read_text().replace("run_for(30)", "run_for(1)"))
     run_pytest_in_fork(tmp_path, "-k", "json").assert_outcomes(passed=1, deselected=1)
+
+
+def test_a_stored_failure_is_repeated_after_the_test_has_got_a_claim(tmp_path):
+    source = """
+        @settings(database=DirectoryBasedExampleDatabase("examples"), phases=PHASES)
+        @given(size=st.integers(0, 5))
+        def test_failed_stored(tank, size):
+            CLAIM
+            assert size < 2
+    """
+    header = """
+        from hypothesis import Phase
+        from hypothesis.database import DirectoryBasedExampleDatabase
+        settings.load_profile("default")
+    """
+    first = source.replace("PHASES", "list(Phase)").replace("CLAIM", "pass")
+    run_project(tmp_path, header + first, "--tank-save=no", seed=None).assert_named_outcomes()
+    claim = "tank.claim(lambda state: True)"
+    second = source.replace("PHASES", "[Phase.reuse]").replace("CLAIM", claim)
+    session = run_project(tmp_path, header + second, "--tank-save=no", seed=None)
+    session.assert_named_outcomes()
+    assert "assert size < 2" in session.reports["test_failed_stored"]
+
+
+@pytest.mark.parametrize("call", ["claim(lambda state: False)", "inject('crash_node')"])
+def test_a_fork_cannot_act_on_its_copy_of_the_run(tmp_path, call):
+    session = run_project(
+        tmp_path,
+        f"""
+        import multiprocessing
+
+        def test_failed_fork(tank):
+            child = multiprocessing.get_context("fork").Process(target=lambda: tank.{call})
+            child.start()
+            child.join()
+        """,
+    )
+    session.assert_named_outcomes()
+    assert "a child process has sent a request" in session.reports["test_failed_fork"]

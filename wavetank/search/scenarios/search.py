@@ -19,7 +19,6 @@ from attrs import define, evolve, frozen
 
 from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
-from wavetank.invariants.invariant import is_user_declared
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.process_actions import Restart
 from wavetank.search.generation.clusters import (
@@ -131,7 +130,7 @@ class ScenarioSearch:
         self._is_reached = is_reached
         self._subject_yields = dict.fromkeys(subjects or all_subjects(), 1.0)
         self._uses_predefined = not subjects
-        self._is_custom = has_own_checks or any(map(is_user_declared, checker.invariants))
+        self._is_custom = has_own_checks or checker.has_user_invariants
         self._corpus: list[_CorpusEntry] = []
         self._tried: Counter[str] = Counter()
         self._trunk: Scenario | None = None

@@ -27,7 +27,6 @@ from wavetank.core.traces.places import (
     WatchBreak,
     When,
 )
-from wavetank.stateful.guard.guard import refuse_request_of_fork
 
 if TYPE_CHECKING:
     from wavetank.stateful.calls.concurrency.client_log import Absence
@@ -93,7 +92,6 @@ class Request[T]:
         __tracebackhide__ = True
         rule_run = execution.rule_run
         assert rule_run is not None
-        refuse_request_of_fork(rule_run)
         return _Exchange(execution, rule_run, self).run()
 
     def failure_seconds(self) -> list[float]:

@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING, Any
 
 from wavetank.core.errors import InvariantRaised
 from wavetank.core.modules.imported_files import is_users_module
-from wavetank.invariants.invariant import is_user_declared
 from wavetank.stateful.pass_warnings import PLAIN_TEST_ATTRIBUTE, leave_undecided
 from wavetank.stateful.user_code.user_source import (
     function_at,
@@ -71,7 +70,7 @@ def _has_other_checks(execution: Execution[Any]) -> bool:
     return (
         execution.has_own_invariants
         or execution.definitions.has_teardown
-        or any(map(is_user_declared, execution.run.checker.invariants))
+        or execution.run.checker.has_user_invariants
     )
 
 

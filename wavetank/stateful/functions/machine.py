@@ -43,19 +43,22 @@ _KEYWORDS_OF_RULES = ("target", "targets")
 
 
 def machine_of(
-    test: SearchedFunction, strategies: Strategies | None = None, name: str = ""
+    test: SearchedFunction, strategies: Strategies | None = None, trace: Trace | None = None
 ) -> MachineClass:
     """Return a new class for a test. Raises ``BadInput`` for a wrong option.
 
-    ``strategies`` replace those of ``@given``, and ``name`` that of the function.
+    ``strategies`` replace those of ``@given``. For a ``trace``, the class has the names that the
+    trace uses, since the function may have been renamed.
     """
     options = dict(test.options)
     base = _base_class(options.pop("machine", Tank))
     rule_options = _pop_procedure_options(options)
     _require_known(base, options)
     function = inner_test(test.function)
-    name = name or function.__name__
+    saved_calls = trace.machine.calls if trace and trace.machine else ()
+    name = saved_calls[0].rule if saved_calls else function.__name__
     strategies = strategies or given_strategies(test.function)
+    new_run = partial(FunctionRun, test, trace.invariant if trace else "")
     members = {
         **_as_methods(base),
         **_defaults_for(base),
@@ -63,7 +66,7 @@ def machine_of(
         "built_in_rules": False,
         name: _procedure_for(function, name, rule_options, strategies),
         FUNCTION_ATTRIBUTE: True,
-        "_wavetank_new_procedure_run": staticmethod(partial(FunctionRun, test)),
+        "_wavetank_new_procedure_run": staticmethod(new_run),
         # Reports name the test's file and line as those of the class.
         "__qualname__": test.title,
         "__module__": test.module,
@@ -75,12 +78,6 @@ def machine_of(
     for doubtful_code in check_function(function):
         warn_if_test_passes(machine, doubtful_code)
     return machine
-
-
-def machine_of_trace(test: SearchedFunction, trace: Trace) -> MachineClass:
-    """Return a new class for replaying a trace. The function may have been renamed since."""
-    assert trace.machine is not None
-    return machine_of(test, name=next((call.rule for call in trace.machine.calls), ""))
 
 
 def _procedure_for(

@@ -16,7 +16,6 @@ from typing import Any, NoReturn, override
 
 from wavetank.core.errors import BadInput
 from wavetank.core.traces.places import Injection
-from wavetank.invariants.invariant import is_user_declared
 from wavetank.stateful.calls.failure_kinds import is_test_failure
 from wavetank.stateful.calls.procedure_run import ProcedureRun
 from wavetank.stateful.calls.processes.shared_loop import SharedLoop
@@ -30,6 +29,7 @@ from wavetank.stateful.execution.execution import Execution
 from wavetank.stateful.functions.claim_names import ClaimNames
 from wavetank.stateful.functions.function import SearchedFunction
 from wavetank.stateful.functions.play_on import PlayOn
+from wavetank.stateful.guard.guard import refuse_request_of_fork
 from wavetank.stateful.hypothesis_api.given_tests import inner_test
 from wavetank.stateful.options.definitions import MachineKind
 from wavetank.stateful.options.rule_options import RuleOptions
@@ -49,6 +49,7 @@ class FunctionRun(ProcedureRun):
     def __init__(
         self,
         test: SearchedFunction,
+        saved_check: str,
         execution: Execution[Any],
         rule: Callable[..., Any],
         options: RuleOptions,
@@ -56,7 +57,7 @@ class FunctionRun(ProcedureRun):
     ) -> None:
         super().__init__(execution, rule, options, plan)
         self._test = test
-        self._claim_names = ClaimNames(dir(type(execution.machine)))
+        self._claim_names = ClaimNames(dir(type(execution.machine)), saved_check)
         self._is_tearing_down = False
         code = unwrap(inner_test(test.function)).__code__
         self._play_on = PlayOn(execution, self, SourceLine(code.co_filename, code.co_firstlineno))
@@ -167,6 +168,7 @@ class FunctionRun(ProcedureRun):
     def add_claim(self, claim: Claim) -> None:
         """Check a claim from now on. No handler can catch its violation."""
         __tracebackhide__ = True
+        refuse_request_of_fork(self)
         if problem := self._why_refused(claim):
             claim.mark_used()
             self.stop(NotSimulated(f"{users_line(sys._getframe())}claim: {problem}"))
@@ -200,7 +202,7 @@ class FunctionRun(ProcedureRun):
     def _has_declared_invariants(self) -> bool:
         # The set-up's checker decides: shrinking checks fewer, but must repeat the same calls.
         start = self._execution.setup.start
-        return any(map(is_user_declared, start.checker.invariants))
+        return start.checker.has_user_invariants
 
     # 4. The teardown.
 

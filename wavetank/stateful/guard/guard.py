@@ -45,8 +45,8 @@ _BEFORE_SERVED_CLUSTER = (
 )
 
 _FORKED_REQUEST = (
-    "a child process has sent a request to the simulated server, which answers only the test's "
-    "own process; run the child's code in a thread, or test it with the fixture tank_cluster"
+    "a child process has sent a request to the simulation, which answers only the test's own "
+    "process; run the child's code in a thread, or test it with the fixture tank_cluster"
 )
 
 ON_PURPOSE = (

@@ -92,6 +92,7 @@ def rule_call[F: Callable[..., Any]](
             if rule_run is None or not rule_run.calls.is_in_own_code:
                 execution.checks.note_model_read()
                 return view(self, method(self, *args, **kwargs))
+            execution.machine._wavetank_refuse_fork(rule_run)
             name = _name_of_call(prefix + method.__name__, public_arguments(args), kwargs)
             with rule_run.calls.making_call(name, sys._getframe(1)) as record:
                 record.note_arguments(args, kwargs)

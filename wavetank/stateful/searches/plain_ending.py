@@ -11,7 +11,6 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.invariants.invariant import is_user_declared
 from wavetank.search.assumptions.assumptions import LUCKIEST, Assumptions
 from wavetank.stateful.calls.failure_kinds import is_test_failure
 from wavetank.stateful.execution.execution import Execution
@@ -58,7 +57,7 @@ def _has_open_checks(execution: Execution[Any]) -> bool:
     run = execution.run
     return bool(
         execution.has_own_invariants
-        or any(map(is_user_declared, run.checker.invariants))
+        or run.checker.has_user_invariants
         or run.checker.last_deadline(run.readings) > execution.plane.clock
     )
 

@@ -136,17 +136,21 @@ def _repeat(test: MachineTest, wanted: settings, record: FailureRecord) -> Searc
     test.cluster.allow(allowed | record.uses)
     name = record.search
     repeat = repeat_timeline if name == TIMELINES else SEARCHES[name].repeat
+
+    def repeat_once() -> SearchFailure | None:
+        repeated = repeat(test, record.case)
+        test.cluster.restart_if_wrong_start()  # the code needs more than when it failed
+        return repeated
+
     failure = None
     try:
         with suppress(UnsatisfiedAssumption):
             if record.case is not None:
-                failure = repeat(test, record.case)
+                failure = test.cluster.call_widening(repeat_once)
             elif failed := _search(test, settings(wanted, phases=[Phase.generate]), [name]):
                 failure = failed.failure
     except (BadInput, OutsideSlice) as error:  # the manifests or the code have changed since
         failure = SearchFailure(BadInput(str(error)))
-    if test.uses.has_wrong_start:  # the code now needs another set-up than the record's
-        failure = None
     if failure is None or not failure.is_counterexample:
         test.cluster.allow(allowed)
         test.reset_totals()

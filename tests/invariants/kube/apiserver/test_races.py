@@ -92,7 +92,7 @@ def race(config, first, *others):
         sending = Send("kubectl", programs[max(programs)].name)
         while run.try_step(sending):
             pass
-    while not run.findings and run.try_step(suspension.resumed_by()):
+    while not run.findings and run.try_step(Send(suspension.process, suspension.key)):
         pass
     return run
 
