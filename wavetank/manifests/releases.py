@@ -107,7 +107,7 @@ class ReleaseIndex:
         return self.of(obj).startswith(("chart ", "Helm release "))
 
     def is_floating(self, obj: Any) -> bool:
-        """Return whether the object is in ``default``, which whoever applies it may override."""
+        """Return whether the object is in ``default``, which ``kubectl -n`` may override."""
         return _kind_and_key(obj)[1].startswith("default/") and not self.is_deployed(obj)
 
     def are_together(self, first: Any, second: Any) -> bool:

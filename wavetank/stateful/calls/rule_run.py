@@ -48,7 +48,7 @@ class RuleRun:
     - ``began``: the clock when the rule was called.
     - ``calls``: records the calls that the rule makes.
     - ``stopper``: ends the rule with an exception that its code cannot swallow.
-    - ``errors``: tells an error of the rule's own code from the violation of a claim.
+    - ``errors``: distinguishes an error of the rule's own code from the violation of a claim.
 
     The other members serve the parts that every rule shares, and are empty in a plain rule: a
     procedure's ``process``, ``runtime`` and ``clients``, the ``stage`` of a test function, and

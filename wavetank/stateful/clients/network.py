@@ -144,7 +144,7 @@ class _Exchange[T]:
     def _offer_failures(
         self, has_acted: bool, may_lose_request: bool, may_lose_reply: bool
     ) -> None:
-        """Tell the search how a later run can make this call fail."""
+        """List the ways in which a later run can make this call fail."""
         request = self._request
         offer = self._injector.offer
         # An injection point stores no length that only the caller decides, so that an edit can

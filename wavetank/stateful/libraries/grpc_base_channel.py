@@ -65,7 +65,7 @@ class BaseChannel(ABC):
 
     @abstractmethod
     def _report_state(self) -> None:
-        """Tell the subscribers or waiters that the connectivity has changed."""
+        """Notify the subscribers or waiters that the connectivity has changed."""
 
     @abstractmethod
     def _multi_callable(self, method: Method, *, sends_many: bool) -> Any:

@@ -97,7 +97,7 @@ class ResourceSearch:
         self._unused: dict[int, object] = {}
 
     def is_in_use(self, value: object) -> bool:
-        """Return whether a value holds a thread, a connection or a lock that somebody waits for."""
+        """Return whether a value holds a thread, a connection or a lock with a waiter."""
         seen = {}
         for each in reachable([value], is_excluded=lambda other: id(other) in self._unused):
             if _is_resource(each):

@@ -1,4 +1,4 @@
-"""Tells the attributes that the user's code has stored on a machine from the built-in ones."""
+"""Separates the attributes that the user's code has stored on a machine from the built-in ones."""
 
 from __future__ import annotations
 
